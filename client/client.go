@@ -22,6 +22,7 @@ import (
 
 	"kv/client/internal/route"
 	"kv/proto/dial"
+	"kv/proto/kverr"
 	"kv/proto/pki"
 	"kv/proto/textfile"
 )
@@ -46,11 +47,12 @@ func init() { route.OfClient = func(c any) *route.Router { return c.(*Client).ro
 // If the addresses turn out to belong to different clusters, all calls fail with
 // ErrClusterMismatch.
 //
-// Dial does not connect yet. It returns ErrInvalid for a malformed address or credentials file.
+// Dial does not connect yet. It returns ErrInvalid for a malformed address, option or credentials file.
 func Dial(addresses []string, opts ...Option) (*Client, error) {
-	cfg := config{Config: route.Config{Timeout: route.DefaultTimeout, Logger: slog.New(slog.DiscardHandler)}}
-	for _, o := range opts {
-		o(&cfg)
+	defaults := config{Config: route.Config{Timeout: route.DefaultTimeout, Logger: slog.New(slog.DiscardHandler)}}
+	cfg, err := defaults.with(opts)
+	if err != nil {
+		return nil, err
 	}
 	if len(addresses) == 0 {
 		return nil, ErrInvalid.Withf("no address given: expected HOST:PORT of a member's client port")
@@ -66,17 +68,25 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 		}
 		cfg.Addresses = append(cfg.Addresses, a)
 	}
-	var credentials *credentialsFile
-	if cfg.credentialsFile != "" {
-		credentials = &credentialsFile{path: cfg.credentialsFile, dialed: cfg.Addresses}
-		credentials.pipe = textfile.PipeAt(cfg.credentialsFile)
-		if _, err := credentials.read(); err != nil {
-			return nil, ErrInvalid.Withf("read credentials: %v", err)
-		}
-		credentials.opened = time.Now()
-		cfg.TLS, cfg.Learned = pki.ClientTLS(credentials.get, credentials.verifyServer), credentials.learn
+	credentials, err := cfg.openCredentials()
+	if err != nil {
+		return nil, err
 	}
 	return newClient(cfg, route.New(cfg.Config), credentials), nil
+}
+
+// openCredentials reads the file of WithCredentials, and makes the connections use it. Without a file it returns nil.
+func (c *config) openCredentials() (*credentialsFile, error) {
+	if c.credentialsFile == "" {
+		return nil, nil
+	}
+	file := &credentialsFile{path: c.credentialsFile, dialed: c.Addresses, pipe: textfile.PipeAt(c.credentialsFile)}
+	if _, err := file.read(); err != nil {
+		return nil, ErrInvalid.Withf("read credentials: %v", err)
+	}
+	file.opened = time.Now()
+	c.TLS, c.Learned = pki.ClientTLS(file.get, file.verifyServer), file.learn
+	return file, nil
 }
 
 func newClient(cfg config, router *route.Router, credentials *credentialsFile) *Client {
@@ -91,15 +101,21 @@ func newClient(cfg config, router *route.Router, credentials *credentialsFile) *
 	return c
 }
 
-// Clone returns another client of the same cluster, with connections of its own. It has the options
-// of c, followed by opts.
+// Clone returns another client of the same cluster, with connections of its own. It has the options of c, followed by
+// opts. WithCredentials and WithTLS replace the identity of c.
+//
+// If an option is invalid, such as a credentials file that cannot be read, all calls of the clone and of its own clones
+// fail with ErrInvalid.
 func (c *Client) Clone(opts ...Option) *Client {
-	cfg := c.cfg
-	cfg.DialOptions = slices.Clip(cfg.DialOptions)
-	for _, o := range opts {
-		o(&cfg)
+	cfg, err := c.cfg.with(opts)
+	credentials := c.credentials
+	if err == nil && cfg.namesIdentity {
+		credentials, err = cfg.openCredentials()
 	}
-	return newClient(cfg, c.router.Clone(cfg.Config), c.credentials)
+	if err != nil {
+		cfg.Invalid, credentials = kverr.From(err), nil
+	}
+	return newClient(cfg, c.router.Clone(cfg.Config), credentials)
 }
 
 // Close ends all calls and sessions; the outcome of a write in progress is unknown. It revokes nothing: leases end by

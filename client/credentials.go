@@ -20,14 +20,20 @@ type Credentials = pki.Credentials
 // renews the certificate and writes it to the file, with the addresses of new members if their cluster has
 // answered at an address of the file. It also notices when another program replaces the file: if a
 // member refuses the old key, the client connects again with the new one. Only the logger of WithLogger is
-// told of a renewal that fails. Clone ignores this option.
+// told of a renewal that fails.
 //
 // The file may be a pipe, for which Dial waits. The client never writes to a pipe, and reads only a named one again.
-func WithCredentials(file string) Option { return func(c *config) { c.credentialsFile = file } }
+func WithCredentials(file string) Option {
+	return func(c *config) { c.credentialsFile, c.namesIdentity = file, true }
+}
 
 // Login exchanges a user's token for credentials with a new key. It sends the token only to members of the
-// cluster that has created it. Errors: ErrInvalidToken, ErrUntrusted, and those of an unavailable cluster.
+// cluster that has created it. Errors: ErrInvalidToken, ErrUntrusted, ErrInvalid for WithCredentials and WithTLS,
+// and those of an unavailable cluster.
 func Login(ctx context.Context, addresses []string, token string, opts ...Option) (*Credentials, error) {
+	if cfg, _ := (config{}).with(opts); cfg.TLS != nil || cfg.credentialsFile != "" {
+		return nil, ErrInvalid.Withf("Login does not take WithCredentials or WithTLS: the token takes their place")
+	}
 	t, err := pki.ParseToken(token, pki.User)
 	if err != nil {
 		return nil, err
@@ -38,7 +44,7 @@ func Login(ctx context.Context, addresses []string, token string, opts ...Option
 		return nil, err
 	}
 	c, err := Dial(addresses, append(slices.Clip(opts), func(c *config) {
-		c.Anonymous, c.credentialsFile = true, ""
+		c.Anonymous, c.namesIdentity = true, true
 		c.TLS = pki.ClientTLS(nil, func(chain []*x509.Certificate) error { return t.VerifyServer(chain, time.Now()) })
 	})...)
 	if err != nil {

@@ -26,7 +26,10 @@ type PutResult struct {
 // IfAbsent, ErrLeaseNotFound with WithLease, ErrTooManyLeases with WithTTL, ErrMemberNotFound with
 // Via, ErrKeyNotFound with KeepValue or KeepLease, and those of an unavailable cluster.
 func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...WriteOption) (PutResult, error) {
-	o := options[writeConfig](opts)
+	o, err := apply("Put", opts)
+	if err != nil {
+		return PutResult{}, err
+	}
 	ttl, err := ttlMillis(o.ttl)
 	if err != nil {
 		return PutResult{}, err
@@ -34,10 +37,10 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...Writ
 	call := mux.NewCall()
 	defer call.Free()
 	req := call.Put()
-	req.Key, req.Value, req.IfModRevision, req.Prev = call.Key(key), value, o.ifRevision, o.prev
+	req.Key, req.Value, req.IfModRevision, req.Prev = call.Key(key), value, o.ifRevision.pointer(), o.prev
 	req.KeepValue, req.KeepLease = o.keepValue, o.keepLease
 	req.Lease, req.TtlMs, req.RequestId = uint64(o.lease), ttl, &call.RequestID
-	if err := c.write(ctx, call, o.via); err != nil {
+	if err := c.router.Do(ctx, route.Options{Kind: route.Write, ID: &call.RequestID, At: o.via}, call); err != nil {
 		return PutResult{}, err
 	}
 	resp := call.Response.(*kvv1.PutResponse)
@@ -54,12 +57,15 @@ type GetResult struct {
 }
 
 // Get reads a key. The read is linearizable unless the option Stale is given. A key that does not
-// exist is not an error.
+// exist is not an error. The options are Stale, At and AtRevision.
 //
 // Errors: ErrEmptyKey, ErrKeyTooLarge, ErrCompacted and ErrFutureRevision with AtRevision,
 // ErrMemberNotFound with At, and those of an unavailable cluster.
 func (c *Client) Get(ctx context.Context, key string, opts ...ReadOption) (GetResult, error) {
-	o := options[readConfig](opts)
+	o, err := apply("Get", opts)
+	if err != nil {
+		return GetResult{}, err
+	}
 	call := mux.NewCall()
 	defer call.Free()
 	req := call.Get()
@@ -87,24 +93,27 @@ type DeleteResult struct {
 }
 
 // Delete deletes a key. A key that does not exist is not an error, and makes no new revision. The
-// options are IfRevision, Prev and Via. Errors: those of Put.
+// options are IfRevision, IfAbsent, Prev and Via. Errors: those of Put.
 func (c *Client) Delete(ctx context.Context, key string, opts ...WriteOption) (DeleteResult, error) {
-	return c.delete(ctx, &kvv1.DeleteRequest{Key: []byte(key)}, options[writeConfig](opts))
+	return c.delete(ctx, "Delete", &kvv1.DeleteRequest{Key: []byte(key)}, opts)
 }
 
 // DeleteRange deletes all keys of a range at one revision. The zero Range is all keys. The options
 // are Prev and Via. Errors: ErrResultTooLarge if Prev would return more than 4 MiB, and those of Put.
 func (c *Client) DeleteRange(ctx context.Context, keys Range, opts ...WriteOption) (DeleteResult, error) {
-	return c.delete(ctx, &kvv1.DeleteRequest{Range: keys.proto()}, options[writeConfig](opts))
+	return c.delete(ctx, "DeleteRange", &kvv1.DeleteRequest{Range: keys.toDelete()}, opts)
 }
 
-func (c *Client) delete(ctx context.Context, req *kvv1.DeleteRequest, o writeConfig) (DeleteResult, error) {
-	if o.lease != 0 || o.ttl != 0 || o.keepValue || o.keepLease {
-		return DeleteResult{}, ErrInvalid.Withf("a delete cannot set or keep a value, a lease or a time to live")
+func (c *Client) delete(
+	ctx context.Context, name string, req *kvv1.DeleteRequest, opts []WriteOption,
+) (DeleteResult, error) {
+	o, err := apply(name, opts)
+	if err != nil {
+		return DeleteResult{}, err
 	}
 	call := mux.NewCall()
 	defer call.Free()
-	req.IfModRevision, req.Prev, req.RequestId = o.ifRevision, o.prev, &call.RequestID
+	req.IfModRevision, req.Prev, req.RequestId = o.ifRevision.pointer(), o.prev, &call.RequestID
 	call.Delete(req)
 	how := route.Options{Kind: route.Write, ID: &call.RequestID, At: o.via, DeletesMany: req.GetRange() != nil}
 	if err := c.router.Do(ctx, how, call); err != nil {
@@ -112,11 +121,6 @@ func (c *Client) delete(ctx context.Context, req *kvv1.DeleteRequest, o writeCon
 	}
 	resp := call.Response.(*kvv1.DeleteResponse)
 	return DeleteResult{headerOf(resp.GetHeader()), resp.GetDeleted(), maybeKeyValue(resp.GetPrev()), keyValuesOf(resp.GetPrevs())}, nil
-}
-
-// write sends a call whose request has the RequestID of the call.
-func (c *Client) write(ctx context.Context, call *mux.Call, via string) error {
-	return c.router.Do(ctx, route.Options{Kind: route.Write, ID: &call.RequestID, At: via}, call)
 }
 
 // RevertResult is the result of Revert.

@@ -169,7 +169,9 @@ func TestTxn(t *testing.T) {
 		If: []client.Compare{client.Absent("a"), client.Present("b"), client.ValueIs("c", []byte("v")),
 			client.CreateRevisionIs("d", 5), {Key: "e", Field: client.FieldLease, Relation: client.GreaterOrEqual, Number: 6}},
 		Then: []client.Op{client.OpPut("p", []byte("v"), client.Prev(), client.WithTTL(time.Second)), client.OpDelete("d"), client.OpDeleteRange(client.Range{From: "x"})},
-		Else: []client.Op{client.OpGet("g"), client.OpList(client.Prefix("l"), client.Limit(2), client.Reverse(), client.KeysOnly(), client.CountOnly())},
+		Else: []client.Op{
+			client.OpGet("g"), client.OpList(client.Prefix("l"), client.Limit(2), client.Reverse(), client.KeysOnly()),
+		},
 	})
 	if err != nil || !r.Succeeded || len(r.Results) != 5 {
 		t.Fatalf("%+v, %v", r, err)
@@ -207,7 +209,8 @@ func TestTxn(t *testing.T) {
 		Success: []*kvv1.RequestOp{op(&kvv1.PutRequest{Key: []byte("p"), Value: []byte("v"), Prev: true, TtlMs: 1000}), op(&kvv1.DeleteRequest{Key: []byte("d")}),
 			op(&kvv1.DeleteRequest{Range: &kvv1.Range{From: []byte("x")}})},
 		Failure: []*kvv1.RequestOp{op(&kvv1.GetRequest{Key: []byte("g")}),
-			op(&kvv1.ListRequest{Range: client.Prefix("l").Proto(), SortBy: kvv1.SortBy_SORT_BY_KEY, Limit: 2, Reverse: true, KeysOnly: true, CountOnly: true})},
+			op(&kvv1.ListRequest{Range: client.Prefix("l").Proto(), SortBy: kvv1.SortBy_SORT_BY_KEY,
+				Limit: 2, Reverse: true, KeysOnly: true})},
 	})
 }
 
@@ -223,7 +226,8 @@ func TestDeleteOfEmptyKeyHasNoRange(t *testing.T) {
 	erase := func(d *kvv1.DeleteRequest) []*kvv1.RequestOp {
 		return []*kvv1.RequestOp{{Request: &kvv1.RequestOp_Delete{Delete: d}}}
 	}
-	wantRequest(t, req(), &kvv1.TxnRequest{Success: erase(&kvv1.DeleteRequest{}), Failure: erase(&kvv1.DeleteRequest{Range: &kvv1.Range{}})})
+	all := &kvv1.DeleteRequest{Range: &kvv1.Range{From: []byte{0}}}
+	wantRequest(t, req(), &kvv1.TxnRequest{Success: erase(&kvv1.DeleteRequest{}), Failure: erase(all)})
 }
 
 func TestReadOptions(t *testing.T) {

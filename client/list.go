@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"iter"
 
@@ -34,13 +35,14 @@ type Listing struct {
 //
 // Errors: those of Get, and ErrInvalid for Within together with a prefix.
 func (c *Client) List(ctx context.Context, prefix string, opts ...ReadOption) (*Listing, error) {
-	o := options[readConfig](opts)
-	if o.within == nil {
-		o.within = new(Prefix(prefix))
-	} else if prefix != "" {
+	o, err := apply("List", opts)
+	if err != nil {
+		return nil, err
+	}
+	if o.within.isSet && prefix != "" {
 		return nil, ErrInvalid.Withf("the prefix %q and a range exclude each other", prefix)
 	}
-	req := o.listRequest(o.within)
+	req := o.listRequest(cmp.Or(o.within.pointer(), new(Prefix(prefix))))
 	req.Consistency = consistency(o.stale)
 	p, err := openPages[kvv1.ListResponse](ctx, c, o, kvv1.KV_List_FullMethodName, req)
 	if err != nil {
@@ -65,8 +67,8 @@ func (r readConfig) listRequest(within *Range) *kvv1.ListRequest {
 		SortBy:    kvv1.SortBy(r.sortBy + 1),
 		Count:     r.count,
 
-		MinModRevision: r.minMod, MaxModRevision: r.maxMod,
-		MinCreateRevision: r.minCreate, MaxCreateRevision: r.maxCreate,
+		MinModRevision: r.modified[0], MaxModRevision: r.modified[1],
+		MinCreateRevision: r.created[0], MaxCreateRevision: r.created[1],
 	}
 }
 
@@ -157,7 +159,10 @@ type KeyHistory struct {
 // time is bounded as that of List. After an interruption it goes on, unless the history was compacted meanwhile.
 // The options are Stale, Limit and At. Errors: those of Get.
 func (c *Client) History(ctx context.Context, key string, opts ...ReadOption) (*KeyHistory, error) {
-	o := options[readConfig](opts)
+	o, err := apply("History", opts)
+	if err != nil {
+		return nil, err
+	}
 	p, err := openPages[kvv1.HistoryResponse](ctx, c, o, kvv1.KV_History_FullMethodName,
 		&kvv1.HistoryRequest{Key: []byte(key), Limit: uint64(o.limit), Consistency: consistency(o.stale)})
 	if err != nil {

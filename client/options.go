@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"log/slog"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -14,25 +15,43 @@ import (
 type config struct {
 	route.Config
 	credentialsFile string
+	namesIdentity   bool // WithCredentials or WithTLS was given, even if it was empty
 }
 
-// Option changes how a Client works.
+// with returns the configuration after more options. WithCredentials and WithTLS replace both of the earlier ones.
+func (c config) with(opts []Option) (config, error) {
+	next := c
+	next.DialOptions = slices.Clip(c.DialOptions)
+	next.TLS, next.credentialsFile, next.Learned, next.namesIdentity = nil, "", nil, false
+	for _, o := range opts {
+		o(&next)
+	}
+	switch {
+	case next.Timeout < 0 || next.ConnectTimeout < 0:
+		return c, ErrInvalid.Withf("a timeout must not be negative")
+	case !next.namesIdentity:
+		next.TLS, next.Learned = c.TLS, c.Learned
+	case next.TLS != nil && next.credentialsFile != "":
+		return c, ErrInvalid.Withf("WithTLS and WithCredentials exclude each other")
+	case next.TLS == nil && next.credentialsFile == "" && c.TLS != nil:
+		return c, ErrInvalid.Withf("the clone of a client with TLS needs credentials, but the option is empty")
+	}
+	return next, nil
+}
+
+// Option changes how a Client works. Of two options with the same name, the later one counts.
 type Option func(*config)
 
-// WithTimeout bounds calls whose context has no deadline. Without it they have 5 s, but one that deletes a range or
-// the keys of a lease goes on while the cluster is applying its log: millions of keys take seconds.
+// WithTimeout bounds calls whose context has no deadline. Without it, or with 0, they have 5 s, but one that deletes a
+// range or the keys of a lease goes on while the cluster is applying its log: millions of keys take seconds.
 func WithTimeout(d time.Duration) Option {
-	return func(c *config) {
-		if d > 0 {
-			c.Timeout, c.TimeoutGiven = d, true
-		}
-	}
+	return func(c *config) { c.Timeout, c.TimeoutGiven = cmp.Or(d, route.DefaultTimeout), d != 0 }
 }
 
 // WithConnectTimeout ends a call with ErrUnreachable if no member can be reached for this long. By
 // default a call tries to connect until its deadline. A Watch always does.
 func WithConnectTimeout(d time.Duration) Option {
-	return func(c *config) { c.ConnectTimeout = max(d, 0) }
+	return func(c *config) { c.ConnectTimeout = d }
 }
 
 // WithUnaryCalls sends each Put, Get, Delete and Txn as a unary gRPC call, such as for
@@ -47,56 +66,77 @@ func WithDialOptions(opts ...grpc.DialOption) Option {
 
 // WithTLS encrypts every connection with cfg, which must not change afterwards. It is for proxies and for keys
 // that are not in a file; otherwise see WithCredentials.
-func WithTLS(cfg *tls.Config) Option { return func(c *config) { c.TLS = cfg } }
+func WithTLS(cfg *tls.Config) Option {
+	return func(c *config) { c.TLS, c.namesIdentity = cfg, true }
+}
 
 // WithLogger logs failed attempts at level debug. By default the client logs nothing.
 func WithLogger(l *slog.Logger) Option { return func(c *config) { c.Logger = cmp.Or(l, c.Logger) } }
 
 type writeConfig struct {
+	given
 	prev       bool
 	keepValue  bool
 	keepLease  bool
-	ifRevision *uint64
+	ifRevision optional[uint64]
 	lease      LeaseID
 	ttl        time.Duration
 	via        string
 }
 
-// WriteOption changes what a put or a delete writes.
+// WriteOption changes what a put or a delete writes. A call fails with ErrInvalid if it cannot honor an option, or
+// gets one option twice with different values.
 type WriteOption func(*writeConfig)
 
-// IfRevision makes the write fail with ErrConflict unless the key's last change was at this
-// revision; 0 means that the key does not exist. OpPut, OpDelete and OpDeleteRange ignore this
-// option: put the conditions of a transaction in Txn.If.
+// IfRevision makes a Put or a Delete fail with ErrConflict unless the key's last change was at this revision; 0 means
+// that the key does not exist. A transaction has its conditions in Txn.If instead.
 func IfRevision(revision uint64) WriteOption {
-	return func(w *writeConfig) { w.ifRevision = &revision }
+	return func(w *writeConfig) { set(&w.given, "IfRevision", &w.ifRevision, optional[uint64]{revision, true}) }
 }
 
-// IfAbsent makes the write fail with ErrConflict if the key exists. OpPut, OpDelete and
-// OpDeleteRange ignore this option: put the conditions of a transaction in Txn.If.
-func IfAbsent() WriteOption { return IfRevision(0) }
+// IfAbsent makes a Put or a Delete fail with ErrConflict if the key exists.
+func IfAbsent() WriteOption {
+	return func(w *writeConfig) { set(&w.given, "IfAbsent", &w.ifRevision, optional[uint64]{0, true}) }
+}
 
 // Prev returns the key, or the keys of a deleted range, as they were before.
-func Prev() WriteOption { return func(w *writeConfig) { w.prev = true } }
+func Prev() WriteOption {
+	return func(w *writeConfig) { set(&w.given, "Prev", &w.prev, true) }
+}
 
-// WithLease attaches the key to a lease. The key is deleted when the lease ends.
-func WithLease(id LeaseID) WriteOption { return func(w *writeConfig) { w.lease = id } }
+// WithLease attaches the key to a lease. The key is deleted when the lease ends. 0 is no lease.
+func WithLease(id LeaseID) WriteOption {
+	return func(w *writeConfig) { set(&w.given, "WithLease", &w.lease, id) }
+}
 
 // WithTTL deletes the key after d, 100 ms to 285 years, unless it is put again before. The key gets
 // a lease of its own for that.
-func WithTTL(d time.Duration) WriteOption { return func(w *writeConfig) { w.ttl = d } }
+func WithTTL(d time.Duration) WriteOption {
+	return func(w *writeConfig) {
+		if d <= 0 {
+			w.refuse("the time to live is %v, but must be at least 100ms; leave out WithTTL to keep the key", d)
+		}
+		set(&w.given, "WithTTL", &w.ttl, d)
+	}
+}
 
 // KeepValue makes a put keep the key's value, and so change only its lease. The value of the put must be
 // empty. It fails with ErrKeyNotFound if the key does not exist.
-func KeepValue() WriteOption { return func(w *writeConfig) { w.keepValue = true } }
+func KeepValue() WriteOption {
+	return func(w *writeConfig) { set(&w.given, "KeepValue", &w.keepValue, true) }
+}
 
 // KeepLease makes a put leave the key attached to its lease. It fails with ErrKeyNotFound if the key does
 // not exist.
-func KeepLease() WriteOption { return func(w *writeConfig) { w.keepLease = true } }
+func KeepLease() WriteOption {
+	return func(w *writeConfig) { set(&w.given, "KeepLease", &w.keepLease, true) }
+}
 
 // Via sends the write to one member, by name or client address HOST:PORT, which forwards it to the
-// leader. If the member cannot be reached, the call fails at once. OpPut ignores it.
-func Via(member string) WriteOption { return func(w *writeConfig) { w.via = member } }
+// leader. If the member cannot be reached, the call fails at once. "" is any member.
+func Via(member string) WriteOption {
+	return func(w *writeConfig) { set(&w.given, "Via", &w.via, member) }
+}
 
 // SortBy is the order of a List. Keys that are equal by it are in ascending order, also with Reverse.
 type SortBy uint8
@@ -111,6 +151,7 @@ const (
 )
 
 type readConfig struct {
+	given
 	stale     bool
 	keysOnly  bool
 	count     bool
@@ -119,62 +160,92 @@ type readConfig struct {
 	limit     int
 	revision  uint64
 	sortBy    SortBy
-	within    *Range
+	within    optional[Range]
 	at        string
 
-	minMod, maxMod, minCreate, maxCreate uint64
+	modified, created [2]uint64 // the first and the last revision
 }
 
-// ReadOption changes how Get, List, OpList and History read.
+// ReadOption changes how a call reads. As with a WriteOption, a call fails with ErrInvalid if it cannot honor one.
 type ReadOption func(*readConfig)
 
 // Stale reads the state of the member that is asked, without a round to the others. It may be old;
 // Freshness says how old. It works without a leader.
-func Stale() ReadOption { return func(r *readConfig) { r.stale = true } }
+func Stale() ReadOption {
+	return func(r *readConfig) { set(&r.given, "Stale", &r.stale, true) }
+}
 
 // AtRevision reads the state at a revision. 0 is the newest.
 func AtRevision(revision uint64) ReadOption {
-	return func(r *readConfig) { r.revision = revision }
+	return func(r *readConfig) { set(&r.given, "AtRevision", &r.revision, revision) }
 }
 
 // At asks one member, by name or client address HOST:PORT. If it cannot be reached, the call fails
 // at once. "" is any member.
-func At(member string) ReadOption { return func(r *readConfig) { r.at = member } }
+func At(member string) ReadOption {
+	return func(r *readConfig) { set(&r.given, "At", &r.at, member) }
+}
 
 // Limit bounds the number of keys in a List, or of versions in a History. Without it, or with 0,
 // there is no limit.
-func Limit(n int) ReadOption { return func(r *readConfig) { r.limit = max(n, 0) } }
+func Limit(n int) ReadOption {
+	return func(r *readConfig) {
+		if n < 0 {
+			r.refuse("the limit is %d, but must not be negative", n)
+		}
+		set(&r.given, "Limit", &r.limit, n)
+	}
+}
 
 // KeysOnly leaves the values out of a List.
-func KeysOnly() ReadOption { return func(r *readConfig) { r.keysOnly = true } }
+func KeysOnly() ReadOption {
+	return func(r *readConfig) { set(&r.given, "KeysOnly", &r.keysOnly, true) }
+}
 
-// CountOnly makes a List return the number of keys and no keys. The limit does not apply.
-func CountOnly() ReadOption { return func(r *readConfig) { r.countOnly = true } }
+// CountOnly makes a List return the number of keys in its range, and no keys. It excludes Limit, ModifiedBetween and
+// CreatedBetween.
+func CountOnly() ReadOption {
+	return func(r *readConfig) { set(&r.given, "CountOnly", &r.countOnly, true) }
+}
 
-// WithCount makes a List return the number of keys in its range, too. Limit, ModifiedBetween and
-// CreatedBetween do not apply to a count.
-func WithCount() ReadOption { return func(r *readConfig) { r.count = true } }
+// WithCount makes a List return the number of keys in its range, too. That includes the keys that Limit,
+// ModifiedBetween and CreatedBetween leave out.
+func WithCount() ReadOption {
+	return func(r *readConfig) { set(&r.given, "WithCount", &r.count, true) }
+}
 
 // ModifiedBetween lists only keys with first <= ModRevision <= last. 0 is no bound.
 func ModifiedBetween(first, last uint64) ReadOption {
-	return func(r *readConfig) { r.minMod, r.maxMod = first, last }
+	return func(r *readConfig) { set(&r.given, "ModifiedBetween", &r.modified, [2]uint64{first, last}) }
 }
 
 // CreatedBetween lists only keys with first <= CreateRevision <= last. 0 is no bound.
 func CreatedBetween(first, last uint64) ReadOption {
-	return func(r *readConfig) { r.minCreate, r.maxCreate = first, last }
+	return func(r *readConfig) { set(&r.given, "CreatedBetween", &r.created, [2]uint64{first, last}) }
 }
 
 // Reverse makes a List descending.
-func Reverse() ReadOption { return func(r *readConfig) { r.reverse = true } }
+func Reverse() ReadOption {
+	return func(r *readConfig) { set(&r.given, "Reverse", &r.reverse, true) }
+}
 
 // Sorted sets the order of a List. The default is SortByKey.
-func Sorted(by SortBy) ReadOption { return func(r *readConfig) { r.sortBy = by } }
+func Sorted(by SortBy) ReadOption {
+	return func(r *readConfig) {
+		if by > SortByValue {
+			r.refuse("unknown sort order %d", by)
+		}
+		set(&r.given, "Sorted", &r.sortBy, by)
+	}
+}
 
 // Within lists the keys of a range. The prefix of the List must be empty.
-func Within(keys Range) ReadOption { return func(r *readConfig) { r.within = &keys } }
+func Within(keys Range) ReadOption {
+	return func(r *readConfig) { set(&r.given, "Within", &r.within, optional[Range]{keys, true}) }
+}
 
 type watchConfig struct {
+	given
 	from      uint64
 	prev      bool
 	keysOnly  bool
@@ -191,41 +262,43 @@ type WatchOption func(*watchConfig)
 // FromRevision begins with the changes of a revision, which may be in the future. By default, or
 // with 0, a watch begins with the next change.
 func FromRevision(revision uint64) WatchOption {
-	return func(w *watchConfig) { w.from = revision }
+	return func(w *watchConfig) { set(&w.given, "FromRevision", &w.from, revision) }
 }
 
 // WatchPrev adds to each change the key as it was before.
-func WatchPrev() WatchOption { return func(w *watchConfig) { w.prev = true } }
+func WatchPrev() WatchOption {
+	return func(w *watchConfig) { set(&w.given, "WatchPrev", &w.prev, true) }
+}
 
 // WatchKeysOnly leaves the values out.
-func WatchKeysOnly() WatchOption { return func(w *watchConfig) { w.keysOnly = true } }
+func WatchKeysOnly() WatchOption {
+	return func(w *watchConfig) { set(&w.given, "WatchKeysOnly", &w.keysOnly, true) }
+}
 
 // WithoutPuts leaves out the changes that put a key.
-func WithoutPuts() WatchOption { return func(w *watchConfig) { w.noPuts = true } }
+func WithoutPuts() WatchOption {
+	return func(w *watchConfig) { set(&w.given, "WithoutPuts", &w.noPuts, true) }
+}
 
 // WithoutDeletes leaves out the changes that delete a key.
-func WithoutDeletes() WatchOption { return func(w *watchConfig) { w.noDeletes = true } }
+func WithoutDeletes() WatchOption {
+	return func(w *watchConfig) { set(&w.given, "WithoutDeletes", &w.noDeletes, true) }
+}
 
 // Progress delivers empty Changes after about d without a change, so that the receiver knows how
 // far the watch has come. d is at least 100 ms.
-func Progress(d time.Duration) WatchOption { return func(w *watchConfig) { w.progress = d } }
+func Progress(d time.Duration) WatchOption {
+	return func(w *watchConfig) { set(&w.given, "Progress", &w.progress, d) }
+}
 
-// WatchStale begins after the changes that the member has applied, without a round to the others. It works
-// without a leader. With FromRevision it has no effect.
-func WatchStale() WatchOption { return func(w *watchConfig) { w.stale = true } }
+// WatchStale begins the watch without a round to the other members, so it works without a leader. Unless FromRevision
+// names the start, the watch begins after the changes that the member has applied.
+func WatchStale() WatchOption {
+	return func(w *watchConfig) { set(&w.given, "WatchStale", &w.stale, true) }
+}
 
 // WatchAt watches at one member, by name or client address HOST:PORT. If it cannot be reached at
 // first, the call fails at once; later, the watch waits for it. "" is any member.
-func WatchAt(member string) WatchOption { return func(w *watchConfig) { w.at = member } }
-
-// options returns the configuration that opts make. Without any it does not allocate.
-func options[C any, O ~func(*C)](opts []O) C {
-	if len(opts) == 0 {
-		return *new(C)
-	}
-	c := new(C)
-	for _, o := range opts {
-		o(c)
-	}
-	return *c
+func WatchAt(member string) WatchOption {
+	return func(w *watchConfig) { set(&w.given, "WatchAt", &w.at, member) }
 }

@@ -99,6 +99,14 @@ func (r *Range) proto() *kvv1.Range {
 	return &kvv1.Range{From: []byte(r.From), To: []byte(r.To)}
 }
 
+// toDelete is proto for a deletion, which must name all keys by the first one: a member refuses an empty range.
+func (r *Range) toDelete() *kvv1.Range {
+	if r != nil && *r == (Range{}) {
+		return &kvv1.Range{From: []byte{0}}
+	}
+	return r.proto()
+}
+
 // Freshness says how old the state of a stale read may be.
 type Freshness struct {
 	// LastContact is the time since the member last heard from a leader; 0 on the leader itself.

@@ -84,6 +84,9 @@ type TokenRequest struct {
 
 // CreateToken returns a token that can be used once. Errors: ErrExternalCA, and as of SetGrants.
 func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (string, error) {
+	if r.TTL < 0 || r.Valid < 0 {
+		return "", ErrInvalid.Withf("the times of a token must not be negative")
+	}
 	roundUp := func(d time.Duration) uint64 { return uint64((d + time.Millisecond - 1).Milliseconds()) }
 	// It may be repeated: the token of a lost response is of no use to anyone.
 	resp, err := invoke[kvv1.CreateTokenResponse](ctx, c, route.Options{},

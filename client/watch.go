@@ -86,7 +86,10 @@ func (c *Client) WatchKey(ctx context.Context, key string, opts ...WatchOption) 
 }
 
 func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []WatchOption) (*Watch, error) {
-	o := options[watchConfig](opts)
+	o, err := apply("Watch", opts)
+	if err != nil {
+		return nil, err
+	}
 	pulse := watchPulse
 	switch {
 	case o.progress != 0 && o.progress < 100*time.Millisecond:

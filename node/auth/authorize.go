@@ -152,7 +152,7 @@ func (k keys) String() string {
 	switch from, to := k.within.GetFrom(), k.within.GetTo(); {
 	case len(k.key) > 0:
 		return fmt.Sprintf("%.100q", k.key)
-	case len(from) == 0 && len(to) == 0:
+	case string(from) <= "\x00" && len(to) == 0:
 		return "all keys"
 	case string(to) == string(from)+"\x00":
 		return fmt.Sprintf("%.100q", from)

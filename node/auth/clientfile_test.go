@@ -2,6 +2,7 @@ package auth_test
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -450,6 +451,34 @@ func TestEditedOrReadOnlyFileChangesOnlyForANewAddress(t *testing.T) {
 		putOnce(t, edited)
 		if got := addressesIn(edited); !slices.Equal(got, []string{n1, n2}) {
 			t.Errorf("after %s has joined, the file has the addresses %q", n2, got)
+		}
+	})
+}
+
+func TestCloneHasTheIdentityThatItIsGiven(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := &cluster{t: t}, t.Context()
+		n1 := c.open("n1", "").KVAddress()
+		alice, bob := dialFile(t, c.loginFile("alice", n1)), client.WithCredentials(c.loginFile("bob", n1))
+		for name, tt := range map[string]struct {
+			options []client.Option
+			user    string // "" for ErrInvalid
+		}{
+			"no option":      {nil, "alice"},
+			"another file":   {[]client.Option{bob}, "bob"},
+			"an empty name":  {[]client.Option{client.WithCredentials("")}, ""},
+			"a missing file": {[]client.Option{client.WithCredentials(filepath.Join(t.TempDir(), "none"))}, ""},
+			"two identities": {[]client.Option{bob, client.WithTLS(new(tls.Config))}, ""},
+		} {
+			clone := alice.Clone(tt.options...)
+			users, err := clone.Users(ctx)
+			clone.Close()
+			if tt.user == "" {
+				expect(t, err, client.ErrInvalid)
+			} else if len(users) != 1 || users[0].Name != tt.user {
+				t.Errorf("%s: the clone is %v, %v", name, users, err)
+			}
 		}
 	})
 }

@@ -104,6 +104,8 @@ func (s *Service) CreateToken(ctx context.Context, req *kvv1.CreateTokenRequest)
 		return nil, kverr.ErrExternalCA
 	case req.GetTtlMs() > uint64(maxTokenTTL.Milliseconds()):
 		return nil, kverr.ErrInvalid.Withf("a token lasts at most 30 days")
+	case req.GetValidMs() != 0 && kind != pki.User:
+		return nil, kverr.ErrInvalid.Withf("only a user's certificate can have a fixed lifetime, but no user is named")
 	case req.GetValidMs() > uint64(maxValid.Milliseconds()):
 		return nil, kverr.ErrInvalid.Withf("a certificate is valid for at most 10 years")
 	}

@@ -57,6 +57,9 @@ func TestTokens(t *testing.T) {
 				conn.expect(enroll(n2.cfg.Token, "n9", n2.credentials().Key), kverr.ErrInvalidToken)
 			})
 		})
+		part(t, "a lifetime without a user", func(t *testing.T) {
+			n2.as(t, n2.credentials()).expect(&kvv1.CreateTokenRequest{ValidMs: 1000}, kverr.ErrInvalid)
+		})
 		part(t, "in parallel", func(t *testing.T) {
 			token, results, logins := c.token("alice"), make(chan error, 9), 0
 			for i := range cap(results) {

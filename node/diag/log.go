@@ -195,7 +195,7 @@ func describe(c *kvv1.Command) (kind, text string) {
 
 func shownRange(r *kvv1.Range) string {
 	switch from, to := r.GetFrom(), r.GetTo(); {
-	case len(from) == 0 && len(to) == 0:
+	case string(from) <= "\x00" && len(to) == 0:
 		return "all keys"
 	case len(from) == 0:
 		return "keys before " + shownKey(to)

@@ -54,20 +54,22 @@ func listRequest(r *pb.RangeRequest) (*kvv1.ListRequest, error) {
 	if within == nil {
 		within = &kvv1.Range{From: key, To: append(bytes.Clone(key), 0)}
 	}
-	return &kvv1.ListRequest{
-		Range:             within,
-		Revision:          uint64(max(r.GetRevision(), 0)),
-		Limit:             uint64(max(r.GetLimit(), 0)),
-		SortBy:            sortBy,
-		Reverse:           r.GetSortOrder() == pb.RangeRequest_DESCEND,
-		KeysOnly:          r.GetKeysOnly(),
-		CountOnly:         r.GetCountOnly(),
-		Count:             true,
-		MinModRevision:    bound(r.GetMinModRevision()),
-		MaxModRevision:    bound(r.GetMaxModRevision()),
-		MinCreateRevision: bound(r.GetMinCreateRevision()),
-		MaxCreateRevision: bound(r.GetMaxCreateRevision()),
-	}, nil
+	list := &kvv1.ListRequest{
+		Range:     within,
+		Revision:  uint64(max(r.GetRevision(), 0)),
+		Limit:     uint64(max(r.GetLimit(), 0)),
+		SortBy:    sortBy,
+		Reverse:   r.GetSortOrder() == pb.RangeRequest_DESCEND,
+		KeysOnly:  r.GetKeysOnly(),
+		CountOnly: r.GetCountOnly(),
+		Count:     true,
+	}
+	if !r.GetCountOnly() { // etcd takes filters with a count, but does not apply them to it
+		list.MinModRevision, list.MaxModRevision = bound(r.GetMinModRevision()), bound(r.GetMaxModRevision())
+		list.MinCreateRevision = bound(r.GetMinCreateRevision())
+		list.MaxCreateRevision = bound(r.GetMaxCreateRevision())
+	}
+	return list, nil
 }
 
 // bound translates the bound of a filter. A negative one is below all keys, and so is revision 1.

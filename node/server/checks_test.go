@@ -45,6 +45,12 @@ func TestChecks(t *testing.T) {
 	requestID := func(session, sequence, acknowledged uint64) *kvv1.RequestID {
 		return &kvv1.RequestID{Session: session, Sequence: sequence, Acknowledged: acknowledged}
 	}
+	unbounded := &kvv1.RequestOp{Request: &kvv1.RequestOp_Delete{Delete: &kvv1.DeleteRequest{Range: between("", "")}}}
+	operands := func(field kvv1.Compare_Field, value string, number uint64) *kvv1.TxnRequest {
+		req := compare(field, kvv1.Compare_RELATION_EQUAL)
+		req.Compare[0].Value, req.Compare[0].Number = []byte(value), number
+		return req
+	}
 	invalid, keySize, valueSize := kverr.ErrInvalid, kverr.ErrKeyTooLarge, kverr.ErrValueTooLarge
 	for name, tt := range map[string]struct {
 		method string
@@ -66,8 +72,10 @@ func TestChecks(t *testing.T) {
 		"delete of nothing":            {"KV/Delete", &kvv1.DeleteRequest{}, kverr.ErrEmptyKey},
 		"delete of key and range":      {"KV/Delete", &kvv1.DeleteRequest{Key: key, Range: between("", "")}, invalid},
 		"delete of a range if":         {"KV/Delete", &kvv1.DeleteRequest{Range: between("", ""), IfModRevision: proto.Uint64(0)}, invalid},
-		"delete of a range with prev":  {"KV/Delete", &kvv1.DeleteRequest{Range: between("", ""), Prev: true}, nil},
-		"delete of everything":         {"KV/Delete", &kvv1.DeleteRequest{Range: between("", "")}, nil},
+		"delete of a range with prev":  {"KV/Delete", &kvv1.DeleteRequest{Range: between("a", ""), Prev: true}, nil},
+		"delete of everything":         {"KV/Delete", &kvv1.DeleteRequest{Range: between("\x00", "")}, nil},
+		"delete without bounds":        {"KV/Delete", &kvv1.DeleteRequest{Range: between("", "")}, invalid},
+		"delete up to a key":           {"KV/Delete", &kvv1.DeleteRequest{Range: between("", "b")}, nil},
 		"delete of an empty range":     {"KV/Delete", &kvv1.DeleteRequest{Range: between("b", "b")}, nil},
 		"delete of a reversed range":   {"KV/Delete", &kvv1.DeleteRequest{Range: between("b", "a")}, invalid},
 		"delete with a bad request ID": {"KV/Delete", &kvv1.DeleteRequest{Key: key, RequestId: requestID(1, 0, 0)}, invalid},
@@ -77,6 +85,7 @@ func TestChecks(t *testing.T) {
 		"list in an odd order":   {"KV/List", &kvv1.ListRequest{SortBy: 9}, invalid},
 		"list at an odd level":   {"KV/List", &kvv1.ListRequest{Consistency: 9}, invalid},
 		"list of a long range":   {"KV/List", &kvv1.ListRequest{Range: between("", long+"0")}, keySize},
+		"count with a filter":    {"KV/List", &kvv1.ListRequest{CountOnly: true, MinModRevision: 2}, invalid},
 		"list of all by version": {"KV/List", &kvv1.ListRequest{SortBy: kvv1.SortBy_SORT_BY_VERSION}, nil},
 
 		"txn of nothing":            {"KV/Txn", txn(), nil},
@@ -96,6 +105,10 @@ func TestChecks(t *testing.T) {
 		"txn deleting both":         {"KV/Txn", txn(&kvv1.RequestOp{Request: &kvv1.RequestOp_Delete{Delete: &kvv1.DeleteRequest{Key: key, Range: between("", "")}}}), invalid},
 		"txn getting nothing":       {"KV/Txn", txn(&kvv1.RequestOp{Request: &kvv1.RequestOp_Get{Get: &kvv1.GetRequest{}}}), kverr.ErrEmptyKey},
 		"txn with a bad request ID": {"KV/Txn", &kvv1.TxnRequest{RequestId: requestID(0, 1, 0)}, invalid},
+
+		"nested delete without bounds": {"KV/Txn", txn(nested(unbounded)), invalid},
+		"a value and a number":         {"KV/Txn", operands(kvv1.Compare_FIELD_VALUE, "", 50), invalid},
+		"a version and a value":        {"KV/Txn", operands(kvv1.Compare_FIELD_VERSION, "5", 0), invalid},
 
 		"txn of two full lists":  {"KV/Txn", nested(putOp("a", 0), putOp("b", 0), putOp("c", 0)).GetTxn(), nil},
 		"nested txn of the rest": {"KV/Txn", txn(nested(putOp("a", 0), putOp("b", 0))), nil},
@@ -186,5 +199,16 @@ func TestMalformedRequest(t *testing.T) {
 		if e := send(newContext(t), cc, method, cut); !errors.Is(e, kverr.ErrInvalid) || e.Outcome != kverr.NotDone {
 			t.Errorf("%s: %v", method, e)
 		}
+	}
+}
+
+// A member of kv 0.10 passes on the filters that a client of etcd has sent with a count.
+func TestForwardedCountMayHaveFilters(t *testing.T) {
+	t.Parallel()
+	s, _ := newServer(t, config{Backend: echo{}})
+	count := &kvv1.ListRequest{CountOnly: true, MinModRevision: 2}
+	req := txn(putOp("a", 0), &kvv1.RequestOp{Request: &kvv1.RequestOp_List{List: count}})
+	if err := send(newContext(t), raftPort(t, s), kvv1.KV_Txn_FullMethodName, req); err.Text != "Txn" {
+		t.Errorf("refused: %v", err)
 	}
 }

@@ -174,6 +174,9 @@ func listLine(f *flag.FlagSet) command.Run {
 	f.BoolVar(&l.keysOnly, "keys", false, command.Hidden)
 	limit, reverse, rangeOf := f.Uint("limit", 0, command.Hidden), f.Bool("reverse", false, command.Hidden), rangeFlags(f)
 	return func(_ context.Context, _ *command.Env, args []string) (any, error) {
+		if l.countOnly && *limit > 0 {
+			return nil, command.Misuse("-count counts all keys of the range; leave out -limit")
+		}
 		var options []client.ReadOption
 		add := func(set bool, option client.ReadOption) {
 			if set {

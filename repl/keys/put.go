@@ -131,7 +131,10 @@ func nonzero[V comparable](parse func(string) (V, error)) func(string) (V, error
 }
 
 func (w write) options() []client.WriteOption {
-	options := []client.WriteOption{client.WithLease(w.lease), client.WithTTL(w.ttl), client.Via(w.at)}
+	options := []client.WriteOption{client.WithLease(w.lease), client.Via(w.at)}
+	if w.ttl != 0 {
+		options = append(options, client.WithTTL(w.ttl))
+	}
 	if w.revision != nil {
 		options = append(options, client.IfRevision(*w.revision))
 	}

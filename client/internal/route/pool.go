@@ -70,6 +70,9 @@ func (p *pool) get(address string) (*conn, *kverr.Error) {
 	if p.conns == nil {
 		return nil, errClosed()
 	}
+	if p.cfg.Invalid != nil {
+		return nil, p.cfg.Invalid
+	}
 	c, err := newConn(address, p.cfg)
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("cannot connect to %q: %v", address, err)

@@ -28,6 +28,7 @@ import (
 	"kv/node/storage"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // machine runs a node on a host of its own, and keeps what it logs at the default level.
@@ -353,5 +354,15 @@ func TestRaftDoesNotWaitForTheLog(t *testing.T) {
 		defer close(log.release)
 		n := openNode(ctx, t, func(cfg *node.Config) { cfg.Logger = slog.New(log) })
 		put(ctx, t, n, "k", "v")
+	})
+}
+
+// A call without a connection has no certificate.
+func TestSecuredNodeRefusesLogEntriesInItsProcess(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		_, err := openNode(ctx, t, secured).LogEntries(ctx, new(kvv1.LogEntriesRequest))
+		fails(t, "read the log", err, kverr.ErrUnauthenticated)
 	})
 }

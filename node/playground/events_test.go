@@ -161,6 +161,31 @@ func TestEventsSurviveRestart(t *testing.T) {
 	})
 }
 
+// A mark is an action of the playground, and an event of each node. The last page of events says that it is the last.
+func TestMark(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		c.Mark("tea")
+		if actions := c.Actions(); len(actions) != 1 || actions[0].Text != "tea" {
+			t.Errorf("the actions are %v", actions)
+		}
+		waitEvent(t, c, "n1", "the mark", func(e client.Event) bool {
+			return e.Kind == kvv1.Event_KIND_ACTION && e.Peer == "tea"
+		})
+		pages, err := dial(t, c, "n1").Events(testContext(t), "n1", client.EventsRequest{})
+		must(t, err)
+		var last client.EventPage
+		for page, err := range pages {
+			must(t, err)
+			last = page
+		}
+		if last.Member != "n1" || !last.Current {
+			t.Errorf("the last page is of %q, current: %t", last.Member, last.Current)
+		}
+	})
+}
+
 // A leader records joins, promotions, and peers that it loses and regains.
 func TestMembershipEvents(t *testing.T) {
 	t.Parallel()

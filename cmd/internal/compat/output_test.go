@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -143,7 +144,7 @@ func (f facts) addJSON(line, output string) {
 				add(path+"[]", element)
 			}
 		default:
-			f[fmt.Sprintf("`%s` has the JSON field %s (%T)", line, path, v)] = mark
+			f[fmt.Sprintf("`%s` has a JSON value at %s (%T)", line, cmp.Or(path, "the top"), v)] = mark
 		}
 	}
 	for values := json.NewDecoder(strings.NewReader(output)); ; {

@@ -35,7 +35,7 @@ var tokenPattern = regexp.MustCompile(`^kv([mu])1\.([0-9a-f]{32})\.([A-Z2-7]{26,
 // ParseToken reads the text of a token of a kind. Errors: ErrInvalidToken, which never quotes the text.
 func ParseToken(text string, kind Kind) (Token, error) {
 	// The text often comes from a file. Of one in UTF-16, $(cat FILE) drops the zero bytes but leaves the mark.
-	decoded, err := textfile.Decode([]byte(strings.ToValidUTF8(text, "")))
+	decoded, err := textfile.Decode([]byte(strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", ""), "")))
 	parts := tokenPattern.FindStringSubmatch(strings.TrimSpace(string(decoded)))
 	switch {
 	case err != nil || parts == nil:

@@ -19,18 +19,19 @@ import (
 func TestDecode(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
-		"":                         "",
-		"a":                        "a",
-		"\ufeff\ufeffa\r\nb\nc":    "a\nb\nc",
-		"# don't\ra\rb\r":          "# don't\na\nb\n",
-		"a\rb\r\nc\n":              "a\nb\nc\n",
-		"put a 'x\ry'\n":           "put a 'x\ry'\n",
-		"a\r\n'x\ry'\r\n":          "a\n'x\ry'\n",
-		"Z\xfcrich":                "Z\xfcrich",
-		"\xff\xfea\x00\r\x00":      "a\n",
-		"\xfe\xff\xd8\x3d\xde\x00": "😀",
-		"a\x00\xfc\x00":            "aü",
-		"\x00a\x00\xfc":            "aü",
+		"":                            "",
+		"a":                           "a",
+		"\ufeff\ufeffa\r\nb\nc":       "a\nb\nc",
+		"# don't\ra\rb\r":             "# don't\na\nb\n",
+		"a\rb\r\nc\n":                 "a\nb\nc\n",
+		"put a 'x\ry'\n":              "put a 'x\ry'\n",
+		"a\r\n'x\ry'\r\n":             "a\n'x\ry'\n",
+		"Z\xfcrich":                   "Z\xfcrich",
+		"\xff\xfea\x00\r\x00":         "a\n",
+		"\xfe\xff\xd8\x3d\xde\x00":    "😀",
+		"\ufeffa\r\n\ufeffb \ufeff":   "a\nb \ufeff",
+		"\ufeff\ufffd":                "\ufffd",
+		"\xff\xfe\n\x00\xff\xfea\x00": "\na",
 	} {
 		if got, err := textfile.Decode([]byte(file)); err != nil || string(got) != want {
 			t.Errorf("%q is read as %q, %v; want %q", file, got, err, want)
@@ -42,11 +43,14 @@ func TestErrors(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
 		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
-		"\x1f\x8b\x08":                  "gzip",
-		"PK\x03\x04":                    ".xlsx",
-		`{\rtf1\ansi`:                   "RTF",
-		"\xff\xfea\x00b":                "incomplete character",
-		"\xff\xfe\x3d\xd8a\x00":         "incomplete character",
+		"\x1f\x8b\x08\x00":              "gzip",
+		"PK\x03\x04\x14\x00":            ".xlsx",
+		"a\x00\xfc\x00":                 "UTF-16 without a byte order mark",
+		"\x00a\x00\xfc":                 "UTF-16 without a byte order mark",
+		"a\nb\x00":                      "line 2 has a NUL byte",
+		"\xff\xfea\x00\x00\x00":         "line 1 has a NUL byte",
+		"\xff\xfea\x00b":                "line 1 has a character that is not valid",
+		"\xff\xfe\x3d\xd8a\x00":         "line 1 has a character that is not valid",
 	} {
 		if _, err := textfile.Decode([]byte(file)); !errors.Is(err, textfile.ErrNotText) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v; want %q", file, err, want)
@@ -68,10 +72,10 @@ func TestReadFile(t *testing.T) {
 	}
 }
 
-// A line from a pipe is returned without waiting for the next one, however short it is.
+// A line from a pipe is returned without waiting for the next one, once there are enough bytes for a mark.
 func TestPipe(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"\n", "P\n", "a\r\n", "\ufeffa\n"} {
+	for _, line := range []string{"ls\n", "a\r\n", "\ufeffa\n"} {
 		in, out := io.Pipe()
 		go io.WriteString(out, line)
 		got := make([]byte, 8)
@@ -90,7 +94,8 @@ func FuzzReader(f *testing.F) {
 		if _, err := textfile.Decode([]byte(text)); err != nil && !errors.Is(err, textfile.ErrNotText) {
 			t.Fatal(err)
 		}
-		if !utf8.ValidString(text) || strings.Contains(text, "\r") {
+		isChanged := strings.ContainsAny(text, "\r\x00\ufffd") || strings.Contains(text, "\n\ufeff")
+		if !utf8.ValidString(text) || isChanged {
 			return
 		}
 		text = "# " + text

@@ -3,19 +3,25 @@ package keys
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/data/keyfile"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 var exportCommand = &command.Command{
-	Name: "export", Args: "FILE [PREFIX]", Help: "Write keys to a JSON, YAML, CSV or .env file.",
+	Name: "export", Args: "FILE [PREFIX]", Help: "Write keys to a JSON, YAML, CSV, .env or shell file.",
 	More: "The file has all keys as of one revision, or those that begin with PREFIX, without it. `import FILE\n" +
 		"PREFIX` gives them the same values again. If the format cannot hold a key, nothing is written; JSON\n" +
 		"Lines and CSV hold any. Keys with a lease are skipped. If FILE is -, JSON Lines go to standard output.\n" +
@@ -35,10 +41,6 @@ var exportCommand = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			encode := keyfile.Write
-			if *nested {
-				encode = keyfile.WriteNested
-			}
 			var saved backup.Summary
 			write := func(w io.Writer) error {
 				o, err := r.saving(ctx, env, client.Prefix(prefix))
@@ -52,8 +54,17 @@ var exportCommand = &command.Command{
 					return err
 				}
 				defer keys.Close() // an error concerns a temporary file that was deleted already
-				if err := encode(w, format, withoutPrefix(ctx, keys, prefix), noteOf(env)); err != nil {
-					return err
+				if keys.Summary.Count == 0 && name != "-" && isRegular(env, name) {
+					return errNothingToExport(env, name, prefix)
+				}
+				records := withoutPrefix(ctx, keys, prefix)
+				if *nested {
+					err = keyfile.WriteNested(w, format, records, noteOf(env))
+				} else {
+					err = keyfile.Write(w, format, records)
+				}
+				if err != nil {
+					return r.offerFormats(env, name, prefix, err)
 				}
 				saved = keys.Summary
 				noteSaved(env, saved)
@@ -71,7 +82,7 @@ var exportCommand = &command.Command{
 
 // exportFormat returns the format that was given, or else that of the file's name.
 func exportFormat(name string, given keyfile.Format, nested bool) (keyfile.Format, error) {
-	const advice = "end it with .json, .jsonl, .yaml, .csv or .env, or give -format"
+	const advice = "end it with .json, .jsonl, .yaml, .csv, .env or .sh, or give -format"
 	format := cmp.Or(given, keyfile.FormatOf(name))
 	switch {
 	case format == "" && name == "-" && nested:
@@ -86,6 +97,46 @@ func exportFormat(name string, given keyfile.Format, nested bool) (keyfile.Forma
 		return "", command.Misuse("-nested is for json and yaml, not %s", format)
 	}
 	return format, nil
+}
+
+// isRegular reports whether a regular file with a name exists.
+func isRegular(env *command.Env, name string) bool {
+	file, err := env.Host.OpenRegular(name)
+	if err == nil {
+		file.Close()
+	}
+	return err == nil || errors.Is(err, fs.ErrPermission)
+}
+
+func errNothingToExport(env *command.Env, name, prefix string) error {
+	err := command.Misuse("no key without a lease begins with %s, so %s is not replaced", syntax.Quote(prefix), name)
+	return kverr.Advise(err, "`"+env.LineStart+"tree` shows the prefixes that exist.")
+}
+
+// offerFormats turns the error about a key that a format cannot hold into a refusal, which shows the exports that can.
+func (r read) offerFormats(env *command.Env, name, prefix string, err error) error {
+	needs, found := errors.AsType[*keyfile.FlagError](err)
+	if !found {
+		return err
+	}
+	var flags, lines []string
+	if r.revision != 0 {
+		flags = append(flags, "-rev", fmt.Sprint(r.revision))
+	}
+	if r.at != "" {
+		flags = append(flags, "-at", r.at)
+	}
+	if r.stale {
+		flags = append(flags, "-stale")
+	}
+	for _, choice := range needs.Choices {
+		format, other := strings.Fields(choice), name
+		if keyfile.FormatOf(name) != "" { // programs would take the file for what its name says
+			other, format = strings.TrimSuffix(name, filepath.Ext(name))+"."+format[1], nil
+		}
+		lines = append(lines, fileLine(env, "export", other, prefix, append(format, flags...)))
+	}
+	return refusal(err, lines)
 }
 
 // withoutPrefix yields keys without the prefix that they all have, until ctx ends.

@@ -11,11 +11,6 @@ import (
 	"strings"
 	"unicode"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/htmlindex"
-	xunicode "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"kv/client/backup"
 	"kv/repl/command"
 	"kv/repl/internal/data/keyfile"
@@ -35,19 +30,22 @@ var importCommand = &command.Command{
 	Example: "import config.yaml app/ -dry-run",
 	MoreExamples: []string{
 		"import users.csv users/ -key-field id", "import application.yml prod/ -document 2", "import prices.txt -format csv -encoding windows-1252",
+		"import listed.json copy/ -drop-lease",
 	},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
 		command.OneOf(f, &file.Format, "format", keyfile.ReadFormats, "`FORMAT` of the file, whatever its name: %s")
 		command.Value(f, &file.KeyField, "key-field", "store each row or object as JSON, under the value of its field `NAME`", parseField)
 		command.Value(f, &file.Document, "document", "read document `N` of several in YAML; the first is 1", parseDocument)
-		command.Value(f, &file.encoding, "encoding", "`NAME` of an encoding other than UTF-8 or UTF-16, such as windows-1252", parseEncoding)
+		command.Value(f, &file.Encoding, "encoding", "`NAME` of an encoding other than UTF-8, such as windows-1252",
+			keyfile.ParseEncoding)
+		f.BoolVar(&file.DropLease, "drop-lease", false, "store keys for ever that have a lease or a TTL in the file")
 		dryRun := f.Bool("dry-run", false, "only show what would be added and changed")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			file.Name, file.prefix = args[0], command.First(args[1:])
 			plan, err := file.plan(ctx, env)
 			if err != nil {
-				return nil, err
+				return nil, file.explain(env, f, err)
 			}
 			check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
 			if *dryRun {
@@ -68,17 +66,6 @@ var importCommand = &command.Command{
 	},
 }
 
-func parseEncoding(name string) (encoding.Encoding, error) {
-	e, err := htmlindex.Get(name)
-	if err != nil {
-		return nil, errors.New("not the name of an encoding, such as windows-1252, macintosh or shift_jis")
-	}
-	if canonical, _ := htmlindex.Name(e); strings.HasPrefix(canonical, "utf-") {
-		return nil, nil // they are recognized, by a reader that does not replace damaged characters
-	}
-	return e, nil
-}
-
 func parseField(name string) (string, error) {
 	if name == "" {
 		return "", errors.New("not the name of a field or column")
@@ -97,8 +84,7 @@ func parseDocument(text string) (uint64, error) {
 // importFile is a file or a folder to import.
 type importFile struct {
 	keyfile.Options
-	prefix   string
-	encoding encoding.Encoding // nil for Unicode
+	prefix string
 }
 
 // plan compares the file with the keys of the cluster.
@@ -108,17 +94,18 @@ func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, e
 		return nil, err
 	}
 	defer in.Close()
-	what, records := "file", f.ofFile(env, in)
+	what, records := "file", keyfile.Read(in, f.Options, noteOf(env))
 	if isFolder(in) {
 		if f != (importFile{Options: keyfile.Options{Name: f.Name}, prefix: f.prefix}) {
-			return nil, command.Misuse("the files of a folder are stored as they are, so -format, -encoding, -key-field and -document do not apply")
+			return nil, command.Misuse("the files of a folder are stored as they are, so " +
+				"-format, -encoding, -key-field, -document and -drop-lease do not apply")
 		}
 		folder, err := env.Host.OpenFolder(f.Name)
 		if err != nil {
 			return nil, err
 		}
 		defer folder.Close()
-		what, records = "folder", keyfile.ReadFolder(folder.FS(), noteOf(env))
+		what, records = "folder", keyfile.ReadFolder(folder, noteOf(env))
 	}
 	defer endProgress(env)
 	plan, err := backup.NewImportPlan(ctx, backup.Of(env.Client), f.withPrefix(env, records), progress(env, "compared"))
@@ -140,23 +127,6 @@ func isFolder(in io.Reader) bool {
 // noteOf returns the function that takes the remarks of package keyfile.
 func noteOf(env *command.Env) func(string) {
 	return func(text string) { env.Note("%s", text) }
-}
-
-// ofFile yields the keys of a file.
-func (f importFile) ofFile(env *command.Env, in io.Reader) keyfile.Records {
-	if f.encoding != nil {
-		in = transform.NewReader(in, xunicode.BOMOverride(f.encoding.NewDecoder())) // the mark is surer than the flag
-	}
-	return func(yield func(backup.Record, error) bool) {
-		for r, err := range keyfile.Read(in, f.Options, noteOf(env)) {
-			if f.encoding != nil && strings.Contains(r.Key+string(r.Value), "\ufffd") { // which a decoder puts for an invalid byte
-				err = fmt.Errorf("line %d: the text is not valid in the encoding that -encoding names", r.Line)
-			}
-			if !yield(r, err) || err != nil {
-				return
-			}
-		}
-	}
 }
 
 // withPrefix puts the prefix before each key, and shows the progress.

@@ -65,8 +65,9 @@ func (e encoder) cells(row []field) (names, cells []string, err error) {
 	return names, cells, nil
 }
 
+// bytesCells leaves the text empty if it has CR, NUL or a byte order mark, which readers of CSV drop or refuse.
 func bytesCells(data Bytes) (text, exact string) {
-	if utf8.Valid(data) && !bytes.ContainsAny(data, "\r\x00") { // readers of CSV drop or refuse these two
+	if utf8.Valid(data) && !bytes.ContainsAny(data, "\r\x00") && !bytes.Contains(data, []byte("\ufeff")) {
 		text = inert(string(data))
 	}
 	if text != string(data) {

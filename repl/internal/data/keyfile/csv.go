@@ -2,7 +2,6 @@ package keyfile
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/csv"
 	"errors"
 	"io"
@@ -19,7 +18,9 @@ type header struct {
 	titles       []string // of the columns, as they are written
 	names        []string // the same in lower case
 	key, value   int      // columns
+	lifetimes    []int    // the columns that say when a key ends
 	escaped      bool
+	listing           // if `list -o csv` wrote the table
 	sure         bool // the line can hardly be anything else than a header
 }
 
@@ -106,7 +107,11 @@ func (h *header) parse(line []byte) bool {
 
 // columnName returns the name in a cell of a header, and whether the cell announces escapes.
 func columnName(cell string) (name string, escaped bool) {
-	return strings.CutSuffix(strings.ToLower(strings.TrimSpace(cell)), escapedSuffix)
+	name = strings.ToLower(strings.TrimSpace(cell))
+	if name == "key_hex" || name == "value_hex" {
+		return strings.TrimSuffix(name, "_hex"), false
+	}
+	return strings.CutSuffix(name, escapedSuffix)
 }
 
 func (h *header) reader(in io.Reader) *csv.Reader {
@@ -127,7 +132,10 @@ func readCSV(s *source) error {
 	if err := h.checkColumns(s); err != nil {
 		return err
 	}
-	return h.rows(s, h.row)
+	if err := h.rows(s, h.row); err != nil {
+		return err
+	}
+	return h.checkHasValues()
 }
 
 // firstRow returns the cells of the first line, divided by the separator that gives the most.
@@ -147,7 +155,7 @@ func (h *header) rows(s *source, row func(s *source, line int, cells []string) e
 		return err
 	}
 	_, _ = s.in.Discard(h.offset) // they are in the buffer
-	l := newLines(s.in, h.line)
+	l := s.newLines(h.line)
 	rows := h.reader(&cellCounter{in: l, separator: byte(h.separator), line: h.line})
 	for first := true; ; first = false {
 		cells, err := rows.Read()
@@ -213,22 +221,21 @@ func allBlank(cells []string) bool {
 
 // checkColumns returns an error if the header is ambiguous.
 func (h *header) checkColumns(s *source) error {
+	h.findListing()
 	var others []string
 	for i, name := range h.names {
 		switch {
 		case i == h.key || i == h.value || name == "" || name == "key_base64" || name == "value_base64":
 		case name == h.names[h.key] || name == "value":
 			return errorAt(h.line, "two columns are named %q", name)
-		default:
+		case isLifetime(name):
+			h.lifetimes = append(h.lifetimes, i)
+		case !metadata[name] || !h.isListing():
 			others = append(others, name)
 		}
 	}
 	if len(others) > 0 {
 		s.note("Only keys and values are imported, not the other columns: %.200s.", strings.Join(others, ", "))
-	}
-	lifetime := slices.IndexFunc(others, expiry.MatchString)
-	if lifetime >= 0 {
-		s.note("Keys with a time to live in column %q are imported without it and do not expire.", others[lifetime])
 	}
 	if !h.sure && !keyTitle.MatchString(h.names[h.key]) {
 		s.note("Line %d is read as the header, with the keys in column %.100q.", h.line, h.titles[h.key])
@@ -265,18 +272,22 @@ func (h *header) row(s *source, line int, cells []string) error {
 		return errorAt(line, "expected a key and a value, separated by %q", h.separator)
 	case !allBlank(cells[min(len(cells), len(h.names)):]):
 		return h.errLongRow(line)
+	case len(cells) >= len(h.titles) && slices.Equal(cells[:len(h.titles)], h.titles):
+		return errSecondHeader(line)
 	}
-	key, badKey := h.cell(cells, h.key, "key_base64")
-	value, badValue := h.cell(cells, h.value, "value_base64")
-	if badKey != nil || badValue != nil {
-		return errorAt(line, "a cell is not base64, although the header says so")
+	if err := h.checkLifetimes(s, line, cells); err != nil {
+		return err
 	}
+	key, value := cells[h.key], cells[h.value]
 	switch {
+	case h.isListing():
+		return h.listedRow(s, line, cells)
 	case strings.TrimSpace(key) == "":
 		return errorAt(line, "the key is empty")
-	case isHeaderRow(key, value), !h.sure && slices.Equal(cells, h.titles):
+	case isHeaderRow(key, value):
 		return errSecondHeader(line)
 	case h.escaped:
+		var badKey, badValue error
 		key, badKey = unescape(key)
 		value, badValue = unescape(value)
 		if badKey != nil || badValue != nil {
@@ -292,16 +303,6 @@ func (h *header) errLongRow(line int) error {
 
 func errSecondHeader(line int) error {
 	return errorAt(line, "the row is a second header; import one table at a time")
-}
-
-// cell returns the cell in a column, unless the row has it in the column that `list -o csv` adds for bytes that are
-// not UTF-8.
-func (h *header) cell(cells []string, column int, binary string) (string, error) {
-	if i := slices.Index(h.names, binary); i >= 0 && i < len(cells) && cells[i] != "" {
-		data, err := base64.StdEncoding.DecodeString(cells[i])
-		return string(data), err
-	}
-	return cells[column], nil
 }
 
 func isHeaderRow(key, value string) bool {

@@ -64,6 +64,8 @@ func isUnsafe(r rune, rest string) bool {
 	case ',', ';', '\n': // a spreadsheet that expects another separator ignores the quotes, and begins a cell here
 		next, _ := utf8.DecodeRuneInString(strings.TrimLeft(rest[1:], `" `))
 		return strings.ContainsRune(formulaStart, next)
+	case '\ufeff':
+		return true
 	case utf8.RuneError:
 		return !strings.HasPrefix(rest, string(utf8.RuneError))
 	}

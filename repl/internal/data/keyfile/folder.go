@@ -7,23 +7,37 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
 )
 
 // ReadFolder yields each file in and below a folder: its path is the key, and its bytes are the value. Hidden and special
-// files are left out, with a remark to note. Links are followed, so files must refuse those that lead out of the folder,
-// as that of an os.Root does.
-func ReadFolder(files fs.FS, note func(text string)) Records {
+// files are left out, with a remark to note. Links within the folder are followed.
+func ReadFolder(folder *os.Root, note func(text string)) Records {
 	return collect(note, func(s *source) error {
-		return (&folderReader{source: s, files: files}).entry(".", false)
+		return (&folderReader{source: s, files: folder.FS(), inMount: isInMount(folder.Name())}).entry(".", false)
 	})
+}
+
+// Kubernetes keeps the keys of a ConfigMap or a Secret, also one such as .env, in a folder to which the link ..data
+// leads. Beside ..data, it puts a link to each file or folder in there. Its own names begin with two dots.
+const mountLink = "..data"
+
+// isInMount reports whether a folder is at or below the target of a mountLink.
+func isInMount(folder string) bool {
+	absolute, _ := filepath.Abs(folder)
+	resolved, _ := filepath.EvalSymlinks(absolute) // the folder is open, so neither fails
+	above, _, found := strings.Cut(filepath.ToSlash(resolved), "/..")
+	_, err := os.Lstat(above + "/" + mountLink)
+	return found && err == nil
 }
 
 type folderReader struct {
 	*source
 	files               fs.FS
+	inMount             bool          // the current folder has the keys of a ConfigMap or a Secret
 	open                []fs.FileInfo // the folders from the root to the current one
 	linked, linkedBytes int64         // what links have led to
 }
@@ -65,13 +79,15 @@ func (f *folderReader) folder(name string, info fs.FileInfo, linked bool) error 
 	}
 	f.open = append(f.open, info)
 	defer func() { f.open = f.open[:len(f.open)-1] }()
-	// Kubernetes mounts each key of a ConfigMap or a Secret, also one such as .env, as a link into ..data. Its own
-	// names begin with two dots.
-	isMount := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "..data" })
+	isMount := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == mountLink })
+	if isMount && !f.inMount {
+		f.inMount = true
+		defer func() { f.inMount = false }()
+	}
 	for _, e := range entries {
 		switch inner := path.Join(name, e.Name()); {
 		case isMount && strings.HasPrefix(e.Name(), ".."):
-		case !isMount && strings.HasPrefix(e.Name(), "."):
+		case !f.inMount && strings.HasPrefix(e.Name(), "."):
 			f.note("Hidden files and folders, such as %q, are left out.", inner)
 		default:
 			if err := f.entry(inner, linked || e.Type()&fs.ModeSymlink != 0); err != nil {

@@ -38,7 +38,29 @@ func readFolder(t *testing.T, files map[string]string) string {
 		t.Fatal(err)
 	}
 	defer root.Close()
-	return show(func(note func(string)) keyfile.Records { return keyfile.ReadFolder(root.FS(), note) })
+	return show(func(note func(string)) keyfile.Records { return keyfile.ReadFolder(root, note) })
+}
+
+// The user may also name a folder within a mounted ConfigMap.
+func TestFolderInMount(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("a link takes a privilege")
+	}
+	mount := t.TempDir()
+	err := errors.Join(os.MkdirAll(mount+"/..2026_01/sub", 0o700),
+		os.WriteFile(mount+"/..2026_01/sub/.env", []byte("1"), 0o600),
+		os.Symlink("..2026_01", mount+"/..data"), os.Symlink("..data/sub", mount+"/sub"))
+	for name, want := range map[string]string{"sub": ".env=1", "..data": "sub/.env=1"} {
+		root, notOpen := os.OpenRoot(filepath.Join(mount, name))
+		if err = errors.Join(err, notOpen); err != nil {
+			t.Fatal(err)
+		}
+		defer root.Close()
+		if got := show(func(note func(string)) keyfile.Records { return keyfile.ReadFolder(root, note) }); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
 }
 
 func isSpecial(content string) bool { return content == "|" || strings.HasPrefix(content, "-> ") }
@@ -51,6 +73,12 @@ func TestFolder(t *testing.T) {
 		"a=1 b/c=1 d/c=1":                   {"a": "1", "b/c": "-> ../a", "d": "-> b"},
 		".env=2 a=1": {
 			"..2026_01/a": "1", "..2026_01/.env": "2", "..data": "-> ..2026_01", "a": "-> ..data/a", ".env": "-> ..data/.env",
+		},
+		"sub/.env=1 sub/in/.b=2": {
+			"..2026_01/sub/.env": "1", "..2026_01/sub/in/.b": "2", "..data": "-> ..2026_01", "sub": "-> ..data/sub",
+		},
+		`m/.a=1 note: Hidden files and folders, such as "n/.b", are left out.`: {
+			"m/..2026_01/.a": "1", "m/..data": "-> ..2026_01", "m/.a": "-> ..data/.a", "n/.b": "2",
 		},
 		`a=1 note: Hidden files and folders, such as ".git", are left out.`: {"a": "1", ".git/HEAD": "x", "b/.DS_Store": "x"},
 		`note: Pipes, sockets and devices, such as "a", are left out.`:      {"a": "|"},

@@ -6,7 +6,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"kv/proto/textfile"
 )
+
+// signatureBytes is how much of a file holds the magic of any foreign format.
+const signatureBytes = 512
 
 // foreign is a known format that Read does not read. Package textfile names gzip, ZIP, Excel and some more.
 type foreign struct {
@@ -70,11 +75,14 @@ func (s *source) namedAs() *foreign {
 }
 
 // refusal returns an error that names the foreign format of a file, or nil. It is asked only about a file that cannot
-// be read, so a signature that a good file has by chance does no harm.
-func (s *source) refusal() error {
+// be read, so a signature that a good file has by chance does no harm. signature is its first bytes, undecoded.
+func (s *source) refusal(signature []byte) error {
+	if err := textfile.Identify(signature); err != nil {
+		return err
+	}
 	first := firstContent(s.head)
 	for _, f := range foreigners {
-		hasMagic := f.magic != "" && strings.HasPrefix(string(s.head[min(f.offset, len(s.head)):]), f.magic)
+		hasMagic := f.magic != "" && strings.HasPrefix(string(signature[min(f.offset, len(signature)):]), f.magic)
 		if hasMagic || s.guessed && f.firstLine != nil && f.firstLine.Match(first) {
 			return f.refusal()
 		}

@@ -3,6 +3,7 @@ package keyfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -18,23 +19,26 @@ import (
 // Format is a kind of file.
 type Format string
 
-// The formats. CSV and TSV differ only in what is written. Consul is JSON whose values are base64.
+// The formats. CSV and TSV differ only in what is written. Shell is read like Env. Consul is JSON whose values are
+// base64, and ConsulPlain the same with values that are not.
 const (
-	JSON       Format = "json"
-	JSONLines  Format = "jsonl"
-	YAML       Format = "yaml"
-	CSV        Format = "csv"
-	TSV        Format = "tsv"
-	Env        Format = "env"
-	TOML       Format = "toml"
-	Properties Format = "properties"
-	Consul     Format = "consul"
+	JSON        Format = "json"
+	JSONLines   Format = "jsonl"
+	YAML        Format = "yaml"
+	CSV         Format = "csv"
+	TSV         Format = "tsv"
+	Env         Format = "env"
+	Shell       Format = "sh"
+	TOML        Format = "toml"
+	Properties  Format = "properties"
+	Consul      Format = "consul"
+	ConsulPlain Format = "consul-plain"
 )
 
 // The formats as the value of a flag.
 const (
-	WriteFormats = "json|jsonl|yaml|csv|tsv|env"
-	ReadFormats  = WriteFormats + "|toml|properties|consul"
+	WriteFormats = "json|jsonl|yaml|csv|tsv|env|sh"
+	ReadFormats  = WriteFormats + "|toml|properties|consul|consul-plain"
 )
 
 // Writable reports whether Write writes the format.
@@ -44,7 +48,7 @@ func (f Format) Writable() bool { return codecs[f].write != nil }
 func (f Format) Nestable() bool { return codecs[f].nest != nil }
 
 // takesLastValue reports whether all usual readers of the format take the last value of a repeated key.
-func (f Format) takesLastValue() bool { return f == Env || f == Properties }
+func (f Format) takesLastValue() bool { return f == Env || f == Shell || f == Properties }
 
 // codec reads and writes a format. A function is nil if the format has no such use.
 type codec struct {
@@ -53,27 +57,27 @@ type codec struct {
 	readObjects func(s *source) error // with Options.KeyField
 	// refuse says why the format cannot hold a record, or returns "".
 	refuse func(r backup.Record) string
-	// misreads names usual readers of the format that may get a record wrong, or returns "".
-	misreads func(r backup.Record) string
-	write    func(w io.Writer, records Records) error
-	nest     func(root *branch) ([]byte, error)
+	write  func(w io.Writer, records Records) error
+	nest   func(root *branch) ([]byte, error)
 }
 
 var codecs = map[Format]codec{
-	JSON:       {title: "JSON", read: readJSON, readObjects: readJSONObjects, refuse: refuseBinary, write: writeJSON, nest: nestJSON},
-	JSONLines:  {title: "JSON Lines", read: readJSONLines, readObjects: readJSONObjects, refuse: refuseNothing, write: writeJSONLines},
-	YAML:       {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
-	CSV:        {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
-	TSV:        {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
-	Env:        {title: ".env", read: readEnv, refuse: refuseEnv, misreads: misreadsEnv, write: writeEnv},
-	TOML:       {title: "TOML", read: readTOML},
-	Properties: {title: ".properties", read: readProperties},
-	Consul:     {title: "an export of Consul", read: readJSONLines},
+	JSON:        {title: "JSON", read: readJSON, readObjects: readJSONObjects, refuse: refuseBinary, write: writeJSON, nest: nestJSON},
+	JSONLines:   {title: "JSON Lines", read: readJSONLines, readObjects: readJSONObjects, refuse: refuseNothing, write: writeJSONLines},
+	YAML:        {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
+	CSV:         {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
+	TSV:         {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
+	Env:         {title: ".env", read: readEnv, refuse: refuseEnv, write: writeEnv},
+	Shell:       {title: "a shell script", read: readEnv, refuse: refuseShell, write: writeShell},
+	TOML:        {title: "TOML", read: readTOML},
+	Properties:  {title: ".properties", read: readProperties},
+	Consul:      {title: "an export of Consul", read: readJSONLines},
+	ConsulPlain: {title: "a dump of Consul", read: readJSONLines},
 }
 
 var extensions = map[string]Format{
 	".json": JSON, ".jsonl": JSONLines, ".ndjson": JSONLines, ".yaml": YAML, ".yml": YAML, ".csv": CSV, ".tsv": TSV, ".tab": TSV,
-	".env": Env, ".toml": TOML, ".properties": Properties,
+	".env": Env, ".sh": Shell, ".toml": TOML, ".properties": Properties,
 }
 
 // FormatOf returns the format that the name of a file stands for, or "".
@@ -92,7 +96,7 @@ func FormatOf(name string) Format {
 // backup does not.
 func Recognizes(name string, head []byte) bool {
 	text, err := textfile.Decode(head)
-	if err != nil || len(text) == 0 || bytes.Contains(text, []byte(`"kv_backup"`)) {
+	if cmp.Or(err, textfile.Identify(head)) != nil || len(text) == 0 || bytes.Contains(text, []byte(`"kv_backup"`)) {
 		return false
 	}
 	_, err = sniff(text, "")
@@ -129,7 +133,8 @@ func sniff(head []byte, keyField string) (Format, error) {
 	case bytes.HasPrefix(first, []byte("{")), bytes.HasPrefix(first, []byte("[")):
 		return JSON, nil
 	case isTable && yamlLine.Match(first):
-		return "", errors.New("the file may be CSV or YAML; name its format with -format")
+		err := errors.New("the file may be CSV or YAML; name its format with -format")
+		return "", askFor(err, "-format csv", "-format yaml")
 	case envLine.Match(first) && !(hasHeader && separatorHint.Match(first)):
 		return Env, nil
 	case isTable:

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"kv/client/backup"
+	"kv/proto/textfile"
 )
 
 // jsonReader reads JSON token by token, so a file of any size takes little memory. Unlike encoding/json, jsontext
@@ -23,7 +24,7 @@ type jsonReader struct {
 }
 
 func newJSONReader(s *source) *jsonReader {
-	l := newLines(s.in, 1)
+	l := s.newLines(1)
 	return &jsonReader{s, l, jsontext.NewDecoder(l)}
 }
 
@@ -220,6 +221,10 @@ func appendJSON(b, data []byte) []byte {
 	if !utf8.Valid(data) {
 		return append(base64.StdEncoding.AppendEncode(append(b, `{"base64":"`...), data), `"}`...)
 	}
+	start, mark := len(b), []byte(textfile.ByteOrderMark)
 	b, _ = jsontext.AppendQuote(b, data) // it fails only for invalid UTF-8
+	if bytes.Contains(data, mark) {      // which Read takes in a key only as an escape
+		b = append(b[:start], bytes.ReplaceAll(b[start:], mark, []byte(`\ufeff`))...)
+	}
 	return b
 }

@@ -55,7 +55,23 @@ type Options struct {
 	KeyField string
 	// Document chooses one of several in YAML, counted from 1.
 	Document uint64
+	// Encoding is a result of ParseEncoding, or "" for UTF-8. A byte order mark overrules it.
+	Encoding string
+	// DropLease allows keys that have a lease or a time to live in the file. They are read without it.
+	DropLease bool
 }
+
+// FlagError is the error for a file that is read only after the user has said more about it.
+type FlagError struct {
+	Text string
+	// Choices are the flags that may help, each with its value, such as "-format env".
+	Choices []string
+}
+
+func (e *FlagError) Error() string { return e.Text }
+
+// askFor returns a FlagError with the text of err.
+func askFor(err error, choices ...string) error { return &FlagError{err.Error(), choices} }
 
 // source is a file that is being read.
 type source struct {
@@ -63,6 +79,7 @@ type source struct {
 	in      *bufio.Reader
 	head    []byte // its first bytes, at most headBytes
 	guessed bool   // only the content tells the format
+	hasMark bool   // the text so far has a byte order mark within a line
 	// emit takes a key. Its error ends the reading.
 	emit func(line int, key string, value []byte) error
 	// note takes a remark about what is left out, or may be meant otherwise.
@@ -76,12 +93,18 @@ var errStopped = errors.New("the caller wants no more keys")
 // Read yields the keys of a file in its order. note gets remarks about the file, each once.
 func Read(r io.Reader, o Options, note func(text string)) Records {
 	return collect(note, func(s *source) error {
-		s.Options, s.in = o, bufio.NewReaderSize(textfile.NewReader(r), headBytes)
-		err := s.read(warnOfRepeats(note))
+		file := bufio.NewReader(r)
+		signature, err := file.Peek(signatureBytes)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		signature = bytes.Clone(signature)
+		s.Options, s.in = o, bufio.NewReaderSize(decode(file, o.Encoding), headBytes)
+		err = s.read(warnOfRepeats(note))
 		if err == nil || errors.Is(err, errStopped) {
 			return err
 		}
-		return cmp.Or(s.refusal(), err)
+		return cmp.Or(s.refusal(signature), askForEncoding(err))
 	})
 }
 
@@ -92,6 +115,9 @@ func collect(note func(text string), read func(s *source) error) Records {
 		s.emit = func(line int, key string, value []byte) error {
 			if len(key)+len(value) > maxValue {
 				return errorAt(line, "the key and its value are larger than %d MiB, more than a cluster can store", maxValue>>20)
+			}
+			if s.hasMark && strings.Contains(key, textfile.ByteOrderMark) {
+				return errMark(line)
 			}
 			if !yield(backup.Record{Key: key, Value: value, Line: line, OnRepeat: s.onRepeat}, nil) {
 				return errStopped
@@ -153,11 +179,8 @@ func (s *source) read(onRepeat func(key string, earlier, later int)) error {
 	if format.takesLastValue() {
 		s.onRepeat = onRepeat
 	}
-	if other := s.namedAs(); other != nil {
-		if format == TOML { // it has sections, but values by other rules
-			return other.refusal()
-		}
-		s.note("The file is named like %s, but is read as %s.", other.title, c.title)
+	if other := s.namedAs(); other != nil && (format == TOML || format == Env) {
+		return other.refusal() // it looks alike, but has other rules for values and comments
 	}
 	switch {
 	case s.Document > 0 && format != YAML:
@@ -172,7 +195,7 @@ func (s *source) read(onRepeat func(key string, earlier, later int)) error {
 
 // whole returns all of a file in a format that is parsed as a whole.
 func (s *source) whole(title string) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(newLines(s.in, 1), maxWhole+1))
+	text, err := io.ReadAll(io.LimitReader(s.newLines(1), maxWhole+1))
 	if err == nil && len(text) > maxWhole {
 		err = errTooLarge(title)
 	}
@@ -190,10 +213,9 @@ func (s *source) firstLine() int {
 }
 
 // Write writes records, which it iterates several times. If the format cannot hold one of them, it writes nothing.
-// note gets remarks about what other programs may misread.
-func Write(w io.Writer, format Format, records Records, note func(text string)) error {
+func Write(w io.Writer, format Format, records Records) error {
 	c := codecs[format]
-	if err := c.check(records, note); err != nil {
+	if err := c.check(records); err != nil {
 		return err
 	}
 	out := bufio.NewWriterSize(w, 64<<10)
@@ -203,32 +225,22 @@ func Write(w io.Writer, format Format, records Records, note func(text string)) 
 	return out.Flush()
 }
 
-// check returns an error if the format cannot hold a record.
-func (c codec) check(records Records, note func(text string)) error {
-	var doubts []string
-	doubtful := 0
+// check returns a FlagError if the format cannot hold a record.
+func (c codec) check(records Records) error {
 	for r, err := range records {
 		if err != nil {
 			return err
 		}
-		if why := c.refuse(r); why != "" {
-			return fmt.Errorf("%s cannot hold key %.100q: %s; JSON Lines and CSV hold any key", c.title, r.Key, why)
-		}
-		if c.misreads == nil {
+		why := c.refuse(r)
+		if why == "" {
 			continue
 		}
-		if readers := c.misreads(r); readers != "" {
-			if doubtful++; doubtful <= mostNamed {
-				doubts = append(doubts, fmt.Sprintf("%.100s (%s)", r.Key, readers))
-			}
+		err = fmt.Errorf("%s cannot hold key %.100q: %s", c.title, r.Key, why)
+		if refuseShell(r) == "" {
+			return askFor(fmt.Errorf("%w; -format sh writes it for shells alone, and JSON Lines and CSV hold any key", err),
+				"-format sh", "-format jsonl")
 		}
-	}
-	if doubtful > mostNamed {
-		doubts = append(doubts, fmt.Sprintf("and %d more", doubtful-mostNamed))
-	}
-	if doubtful > 0 {
-		note(fmt.Sprintf("warning: %s has no form of these values that all programs read alike. Shells and `import` read them rightly; "+
-			"others may misread them and the lines after them: %s.", c.title, strings.Join(doubts, ", ")))
+		return askFor(fmt.Errorf("%w; JSON Lines and CSV hold any key", err), "-format jsonl")
 	}
 	return nil
 }

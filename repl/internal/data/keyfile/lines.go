@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"io"
 	"unicode/utf8"
+
+	"kv/proto/textfile"
 )
 
 // lines stands between a file and a parser that reads ahead. It tells the line of an offset, and ends the file at
 // bytes that are not UTF-8 or at a record that is too long.
 type lines struct {
-	in      io.Reader
+	*source
 	line    int    // of offset
 	offset  int64  // the parser has finished what comes before
 	pending []byte // was read, from offset on
@@ -17,7 +19,7 @@ type lines struct {
 	err     error
 }
 
-func newLines(in io.Reader, first int) *lines { return &lines{in: in, line: first} }
+func (s *source) newLines(first int) *lines { return &lines{source: s, line: first} }
 
 // Read implements io.Reader.
 func (l *lines) Read(p []byte) (int, error) {
@@ -30,11 +32,15 @@ func (l *lines) Read(p []byte) (int, error) {
 	}
 	n, err := l.in.Read(p)
 	l.pending = append(l.pending, p[:n]...)
-	l.checked += validPrefix(l.pending[l.checked:])
+	text := l.pending[l.checked:]
+	l.hasMark = l.hasMark || bytes.Contains(text, []byte(textfile.ByteOrderMark))
+	l.checked += validPrefix(text)
 	if rest := l.pending[l.checked:]; len(rest) > 0 && (err == io.EOF || utf8.FullRune(rest)) {
-		l.err = errorAt(l.line+bytes.Count(l.pending[:l.checked], []byte("\n")),
-			"byte 0x%02x is not UTF-8; save the file as UTF-8, or name its encoding, as in -encoding windows-1252", rest[0])
+		l.err = errNotUTF8(l.line+bytes.Count(l.pending[:l.checked], []byte("\n")), rest[0])
 		return 0, l.err
+	}
+	if err != io.EOF {
+		l.err = err
 	}
 	return n, err
 }

@@ -28,7 +28,7 @@ type branch struct {
 // ends: a and a/b stand side by side. Neither is it divided beyond the nesting that Read reads.
 func WriteNested(w io.Writer, format Format, records Records, note func(text string)) error {
 	c := codecs[format]
-	if err := c.check(records, note); err != nil {
+	if err := c.check(records); err != nil {
 		return err
 	}
 	root, err := newTree(records, once(note))

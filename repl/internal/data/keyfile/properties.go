@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
+	"kv/proto/textfile"
 )
 
 // This file follows java.util.Properties.load. The library for Go, magiconair/properties, reports neither lines nor
@@ -18,12 +18,10 @@ import (
 // javaSpace is what Java takes for white space.
 const javaSpace = " \t\f"
 
-// propertiesReader reads lines as UTF-8, or as ISO-8859-1 if the first one that is not ASCII is not UTF-8.
 type propertiesReader struct {
 	*source
-	scanner          *bufio.Scanner
-	line             int // the number of the current one
-	isUTF8, isLatin1 bool
+	scanner *bufio.Scanner
+	line    int // the number of the current one
 }
 
 func readProperties(s *source) error {
@@ -65,7 +63,7 @@ func newJavaLines() bufio.SplitFunc {
 // nextLine returns a line without its indentation.
 func (p *propertiesReader) nextLine() (string, error) {
 	p.line++
-	if !p.scanner.Scan() {
+	if !p.scanner.Scan() || p.scanner.Err() != nil {
 		switch err := p.scanner.Err(); {
 		case errors.Is(err, bufio.ErrTooLong):
 			return "", errLongProperty(p.line)
@@ -75,17 +73,12 @@ func (p *propertiesReader) nextLine() (string, error) {
 		return "", io.EOF
 	}
 	text := strings.TrimLeft(p.scanner.Text(), javaSpace)
-	if !p.isLatin1 && utf8.ValidString(text) {
-		p.isUTF8 = p.isUTF8 || utf8.RuneCountInString(text) < len(text)
-		return text, nil
+	switch {
+	case !utf8.ValidString(text):
+		return "", errNotUTF8(p.line, text[validPrefix([]byte(text))])
+	case strings.Contains(text, textfile.ByteOrderMark):
+		return "", errMark(p.line)
 	}
-	text, _ = charmap.ISO8859_1.NewDecoder().String(text) // each byte is a character
-	isControl := func(r rune) bool { return r >= 0x80 && r < 0xa0 }
-	if p.isUTF8 || strings.ContainsFunc(text, isControl) {
-		return "", errorAt(p.line, "the file is neither UTF-8 nor ISO-8859-1; save it as UTF-8, or name its encoding, as in -encoding windows-1252")
-	}
-	p.isLatin1 = true
-	p.note("Line %d is not UTF-8, so the file is read as ISO-8859-1.", p.line)
 	return text, nil
 }
 
@@ -120,6 +113,8 @@ func (p *propertiesReader) property(text string) (err error) {
 		return errorAt(line, "the key is empty")
 	case rawKey[0] == '[' && section.MatchString(joined.String()):
 		return errorAt(line, "%.40q is a section of INI or TOML, which .properties does not have", joined.String())
+	case rawKey[0] == '{' || rawKey[0] == '<':
+		return errorAt(line, "%.40q looks like JSON or XML, not like a property", joined.String())
 	case strings.TrimRight(rawValue, javaSpace) != rawValue && !strings.HasSuffix(rawValue, `\ `):
 		p.note("Spaces at the end of a value, as in line %d, are part of it, as in Java.", line)
 	}

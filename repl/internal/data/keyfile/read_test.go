@@ -65,7 +65,7 @@ func TestJSON(t *testing.T) {
 		`{}`:                                      "",
 		`[]`:                                      "",
 		`[{"key":"a","value":{"base64":"/w=="},"revision":2,"version":1}]`:                "a=\xff",
-		`[{"key":"a","value":"1","lease":7}]`:                                             "a=1 note: Keys with a lease, as in line 1…",
+		`[{"key":"a","value":"1","lease":7}]`:                                             "error: line 1: the key expires…",
 		`[{"key":"db/","flags":0,"value":""},{"key":"db/host","flags":0,"value":"bG9j"}]`: "db/= db/host=loc",
 		`[{"LockIndex":0,"Key":"a","Flags":42,"Value":null}]`:                             "a= note: Flags, as in line 1, are left out.",
 		`{"header":{"revision":2},"kvs":[{"key":"YQ==","value":"MQ=="},{"key":"Yg=="}]}`:  "a=1 b=",
@@ -101,17 +101,15 @@ func TestJSONLines(t *testing.T) {
 		"{\"key\":\"a\",\"value\":1.10}\n\n {\"Value\":{\"x\": [1]},\"KEY\":7}": `a=1.10 7={"x": [1]}`,
 		`{"key":"a","value":"` + long + `"}`:                                    "a=" + long,
 		`{"key":"a","value":"1","ttl":-1}`:                                      `a=1`,
-		`{"db":0,"key":"a","ttl":300,"type":"string","value":"1"}`: `a=1 note: Keys with a time to live, as "ttl": ` +
-			`300 in line 1, are imported without it and do not expire. ` +
-			`note: Only keys and values are imported, not "db" and "type" in line 1.`,
-		`{"key":"a","value":"1","why":2}`: `a=1 note: Only keys and values are imported, not "why" in line 1.`,
-		"":                                "",
-		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\"}": `error: line 2: key "b" has no value…`,
-		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",": "error: line 2: the file ends within…",
-		"\n\n{\"a\":1}":                          "error: line 3: the object has no key…",
-		`{"key_hex":"61","value_base64":"/w=="}`: "a=\xff",
-		`{"key":"a","Key":"b","value":1}`:        `error: line 1: duplicate name "Key"`,
-		`{"key":"a","value":{"base64":"?"}}`:     "error: line 1: the value is not valid…",
+		`{"db":0,"key":"a","ttl":300,"value":"1"}`:                              `error: line 1: the key expires ("ttl" is "300")…`,
+		`{"key":"a","value":"1","why":2}`:                                       `a=1 note: Only keys and values are imported, not "why" in line 1.`,
+		"":                                                                      "",
+		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\"}":                          `error: line 2: key "b" has no value…`,
+		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",":                          "error: line 2: the file ends within…",
+		"\n\n{\"a\":1}":                                                         "error: line 3: the object has no key…",
+		`{"key_hex":"61","value_base64":"/w=="}`:                                "a=\xff",
+		`{"key":"a","Key":"b","value":1}`:                                       `error: line 1: duplicate name "Key"`,
+		`{"key":"a","value":{"base64":"?"}}`:                                    "error: line 1: the value is not valid…",
 	})
 }
 
@@ -168,13 +166,10 @@ func TestCSV(t *testing.T) {
 		"key,value\na,1.10\nb,007\nc,=1+1\nd,'x\ne, y \nf,\n#g,\"1,\"\"2\"\"\n3\"":        "a=1.10 b=007 c==1+1 d='x e= y  f= #g=1,\"2\"\n3",
 		"sep=;\r\nKey;VALUE;\r\n;;\r\na;1,5;\r\n  \r\nb;2;":                               "a=1,5 b=2",
 		"\xff\xfek\x00e\x00y\x00\t\x00v\x00a\x00l\x00u\x00e\x00\n\x00a\x00\t\x00\xfc\x00": "a=ü",
-		"key, value\na, \"1, 2\"":                "a=1, 2",
-		"Settings,\n,\nkey,value\na,1":           "a=1 note: What is above the header in line 3 is left out.",
-		"Settings, March\nkey,value\na,1":        "a=1 note: What is above…",
-		"# Exported: today\n,Value ,Name\n0,1,a": "a=1",
-		"key,value,expires_at\na,1,9": `a=1 note: Only keys and values are imported, not the other columns: ` +
-			`expires_at. note: Keys with a time to live in column "expires_at" ` +
-			`are imported without it and do not expire.`,
+		"key, value\na, \"1, 2\"":                     "a=1, 2",
+		"Settings,\n,\nkey,value\na,1":                "a=1 note: What is above the header in line 3 is left out.",
+		"Settings, March\nkey,value\na,1":             "a=1 note: What is above…",
+		"# Exported: today\n,Value ,Name\n0,1,a":      "a=1",
 		"key,name,value\na,b,1":                       `a=1 note: Only keys and values are imported, not the other columns: name.`,
 		"key,value (escaped)\n'=a,'\\\\\\xff\nb,c\\d": "=a=\\\xff b=c\\d",
 		"key,key_base64,value,value_base64\na,,,/w==": "a=\xff",
@@ -241,8 +236,6 @@ func TestUnknownFormat(t *testing.T) {
 		`["a"]`:                      "error: line 1: expected {…",
 		"a: |\n  setting,value\n":    "a=setting,value\n",
 		"A='\n[section]\n'\n":        "A=\n[section]\n",
-		"db.url=jdbc\\:h2":           `error: line 1: \: is an escape in .properties, but text in .env; give -format properties or -format env`,
-		"ui.color=dark #102030":      "ui.color=dark note: The file is read as .env. With -format properties, line 1 has another value.",
 	})
 	for name, want := range map[string]keyfile.Format{"a/B.CSV": keyfile.CSV, ".env": keyfile.Env, "x/.env.local": keyfile.Env, "a.yml": keyfile.YAML, "a.txt": "", "-": ""} {
 		if got := keyfile.FormatOf(name); got != want {
@@ -276,9 +269,17 @@ func FuzzRead(f *testing.F) {
 func TestConsul(t *testing.T) {
 	t.Parallel()
 	const noFlags = `[{"key":"greeting","value":"aGVsbG8="},{"key":"port","value":"ODA4MA=="}]`
+	const plain = `[{"Key":"env","Flags":0,"Value":"prod"},{"Key":"a/","Flags":0,"Value":null}]`
+	checkAs(t, keyfile.Options{}, map[string]string{noFlags: "error: all values look like base64…"})
+	checkAs(t, keyfile.Options{Format: keyfile.JSON}, map[string]string{noFlags: "greeting=aGVsbG8= port=ODA4MA=="})
+	checkAs(t, keyfile.Options{Format: keyfile.ConsulPlain}, map[string]string{plain: "env=prod a/="})
 	many := strings.Repeat(`{"key":"a","value":"AAAA"}`+"\n", 10_000)
 	check(t, keyfile.JSON, map[string]string{
-		noFlags:                           "greeting=aGVsbG8= port=ODA4MA== note: The values look like base64…",
+		`[{"key":"a","value":"MQ==","mod_revision":2}]`: "a=MQ==",
+		plain:                                    `error: the file has "flags" like an export of Consul, but plain words…`,
+		`[{"key":"a","flags":0,"value":"/w=="}]`: "a=\xff",
+		`[{"key":"a","flags":0,"value":"MQ=="},{"key":"b","value":"Mg=="},{"key":"c","value":"AAEC"}]`: "a=1 b=2 " +
+			"c=\x00\x01\x02",
 		`[{"key":"port","value":"8080"}]`: "port=8080",
 		`[{"key":"a","value":"MQ=="},{"key":"b","flags":0,"value":"Mg=="},{"key":"c","value":"Mw=="}]`: "a=1 b=2 c=3",
 		`[{"key":"a","value":"x"},` + "\n" + `{"key":"b","flags":0,"value":"Mg=="}]`:                   `error: line 1: the file has "flags"…`,
@@ -286,6 +287,7 @@ func TestConsul(t *testing.T) {
 	check(t, keyfile.JSONLines, map[string]string{many + `{"key":"b","flags":0,"value":""}`: `error: line 10001: the record has "flags"…`})
 	checkAs(t, keyfile.Options{Format: keyfile.Consul}, map[string]string{
 		noFlags:                       "greeting=hello port=8080",
+		plain:                         "env=\xa6\xba\x1d a/=",
 		`[{"key":"a/","value":null}]`: "a/=",
 		`[{"key":"a","value":"x"}]`:   "error: line 1: the value is not base64…",
 	})
@@ -309,7 +311,10 @@ func TestForeignFormats(t *testing.T) {
 		{"a.ini", "[db]\nport=1", "error: the file is INI, which `import` does not read; put its values in quotes…"},
 		{"", "; settings\n[db]\nhost=a", "error: the file is INI…"},
 		{"", "[db]\nhost=a", "error: line 2: invalid TOML…"},
-		{"a.ini", "a=1", "a=1 note: The file is named like INI, but is read as .env."},
+		{"a.ini", "a=1", "error: the file is INI…"},
+		{"a.jsonc", `{"a":1}`, "a=1"},
+		{"a.properties", `{\rtf1\ansi`, "error: the file is not text: it is rich text…"},
+		{"a.properties", `<?xml version="1.0"?>`, `error: line 1: "<?xml version=…`},
 		{"", `<?xml version="1.0"?><a/>`, "error: the file is XML or HTML…"},
 		{"a.tfvars", "a = {\n}", "error: the file is HCL…"},
 		{"", "# c\njob \"a\" {\n}", "error: the file is HCL…"},
@@ -317,24 +322,24 @@ func TestForeignFormats(t *testing.T) {
 		{"a.json", "SQLite format 3\x00\x10", "error: the file is an SQLite database…"},
 		{"a.db", strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed", "error: the file is an etcd snapshot…"},
 		{"", "a.csv" + strings.Repeat("\x00", 252) + "ustar\x00", "error: the file is a tar archive…"},
-		{"a.xlsx", "PK\x03\x04", "error: the file is not text in UTF-8 or UTF-16: it is a ZIP archive or a document such as .xlsx…"},
+		{"a.xlsx", "PK\x03\x04", "error: the file is not text: it is a ZIP archive or a document such as .xlsx…"},
 		{"", "REDIS0011=1", "REDIS0011=1"},
 	} {
 		checkAs(t, keyfile.Options{Name: c.name}, map[string]string{c.file: c.want})
 	}
 }
 
-// TestEnvBackquotes: no value is cut between the backquotes that Node.js takes for quotes.
+// TestEnvBackquotes: no value keeps the backquotes that Node.js takes for quotes.
 func TestEnvBackquotes(t *testing.T) {
 	t.Parallel()
-	const refused = "error: line 2: only Node.js takes backquotes for quotes…"
+	const refused = "error: line 2: backquotes are quotes for Node.js…"
 	check(t, keyfile.Env, map[string]string{
 		"A=1\nNOTE=`order #12`":     refused,
 		"A=1\nB=`x\nC=2`":           refused,
 		"A=1\nB=`x\n# y\n# z`\nC=2": refused,
 		"A=1\nB=`x\ny\n`":           refused,
-		"A=`date` # now":            "A=`date` note: Backquotes, as in line 1, are part of the value…",
-		"A=`x\nB=2":                 "A=`x B=2",
+		"A=1\nB=`date` # now":       refused,
+		"A=x`y":                     "A=x`y",
 		"A='`order #12`'":           "A=`order #12`",
 	})
 }
@@ -350,7 +355,15 @@ func TestYAMLEscapedSlash(t *testing.T) {
 
 func TestYAMLErrorsHaveLines(t *testing.T) {
 	t.Parallel()
+	block := "# c\n\ndb:\n" + strings.Repeat("  a: [1,\n    2]\n", 16) + "  b:\n"
 	check(t, keyfile.YAML, map[string]string{
+		block + "    c: 1\n   d: 2\ne: 3\n":               "error: line 38: did not find expected key",
+		block + "  - 1\n  c\ne: 3\n":                      "error: line 38: could not find expected ':'",
+		block + "    c: 'x\ne: 3\n":                       "error: line 37: found unexpected end of stream",
+		block + "    c: \"x\" y\ne: 3\n":                  "error: line 37: did not find expected key",
+		block + "    [x\n    ,'y'\n    ,'z' 'w'\n    ]\n": "error: line 39: did not find expected ',' or ']'",
+		"%YAML 1.2\n---\na: 1\n":                          "a=1",
+		"# c\n%YAML 1.2\n---\na: |\n  %YAML 1.2\n":        "a=%YAML 1.2\n",
 		`a: "\q"`:             "error: line 1: found unknown escape character",
 		"a: b: c\nd: 1":       "error: line 1: mapping values are not allowed…",
 		"a: 1\nb: *x\nc: 2":   "error: line 2: unknown anchor…",
@@ -365,5 +378,70 @@ func TestCSVCells(t *testing.T) {
 		"key,value\na,\"1\n2\"\n" + commas + "\n":         "error: line 4: the row has more than 100000 cells",
 		"key,value\na,\"" + commas + "\"":                 "a=" + commas,
 		"key,value\n" + commas[1:] + "\na,1" + commas[2:]: "a=1",
+	})
+}
+
+// Without a name or -format, a line that likely formats read differently is refused.
+func TestGuessedFormat(t *testing.T) {
+	t.Parallel()
+	const refused = "error: line 1: the meaning of this line depends on the file's format; give "
+	checkAs(t, keyfile.Options{}, map[string]string{
+		"db.password=pass #1":       refused + "-format properties or -format env",
+		"password=pass #1":          refused + "-format properties or -format env",
+		`dir=C:\\data`:              refused + "-format properties or -format env",
+		`URL=jdbc\:h2`:              refused + "-format properties or -format env",
+		`db.name="shop"`:            refused + "-format toml or -format properties or -format env",
+		`hosts = ["a", "b"]`:        refused + "-format toml…",
+		`name = "caf\u00e9"`:        refused + "-format toml…",
+		"text = '''\na'''":          refused + "-format toml…",
+		"db.password: pass #1":      refused + "-format properties or -format yaml",
+		"db.port=5432\nname='a #1'": "db.port=5432 name=a #1",
+		"PORT=80 # c\nHOSTS=[1]":    "PORT=80 HOSTS=[1]",
+		"export port=80 # c":        "port=80",
+		"port: 80 # c":              "port=80",
+		"a.b: 1 # c\nd:\n  e: 2":    "a.b=1 d/e=2",
+	})
+}
+
+// No key with a lease or a time to live becomes permanent without DropLease.
+func TestLease(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{
+		`{"key":"a","value":"1","lease":7}`,
+		`{"key":"a","value":"1","expires_at":"2030-01-01"}`,
+		`[{"Key":"a","Flags":0,"Value":"MQ==","Session":"adf4238a"}]`,
+		`{"header":{},"kvs":[{"key":"YQ==","value":"MQ==","lease":7587869}]}`,
+		"key,value,lease\na,1,7",
+		"TTL;Key;Value\n60;a;1",
+	} {
+		if got := read(keyfile.Options{}, file); !strings.Contains(got, "give -drop-lease") {
+			t.Errorf("%s is read as %s", file, got)
+		}
+		checkAs(t, keyfile.Options{DropLease: true}, map[string]string{file: "a=1"})
+	}
+	checkAs(t, keyfile.Options{}, map[string]string{
+		`{"key":"a","value":"1","lease":null}`:             "a=1",
+		"key,value,lease\na,1,\nb,2,0\nc,3":                "a=1 b=2 c=3",
+		`{"key":"a","value":"1","lease":7,"lease_id":"7"}`: "error: line 1: the key expires…",
+	})
+}
+
+// TestListing reads the output of `list -o csv`, also that of earlier releases.
+func TestListing(t *testing.T) {
+	t.Parallel()
+	const header = "key,key_base64,value,value_base64,mod_revision,lease\n"
+	check(t, keyfile.CSV, map[string]string{
+		header + "a,,,'+A==,2,\nb,,,+A==,2,":           "a=\xf8 b=\xf8",
+		header + "a,,'=1,PTE=,2,\nb,,=1,PTE=,2,":       "a==1 b==1",
+		header + "key,,value,,2,\n\" \",,1,,2,":        "key=value  =1",
+		header + "a,,edited,PTE=,2,":                   `error: line 2: the value "edited" differs from its base64…`,
+		header + "a,,,?,2,":                            "error: line 2: the value is not base64…",
+		header + "a,,1,,2,\n" + header:                 "error: line 3: the row is a second header…",
+		header + "a,,,,2,\nb,,,,2,":                    "error: no key has a value…",
+		"key_hex,value_hex,revision\n61,31,2\n62,ff,2": "a=1 b=\xff",
+		"key_hex,value_hex\n61,3":                      "error: line 2: the value is not hexadecimal…",
+	})
+	check(t, keyfile.JSONLines, map[string]string{
+		`{"key":"a","value":null,"mod_revision":2}`: `error: line 1: key "a" has no value, as in the output of…`,
 	})
 }

@@ -7,8 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -25,17 +23,11 @@ import (
 
 // metadata are the names that these programs add to a record, and that no import could keep.
 var metadata = map[string]bool{
-	"revision": true, "create_revision": true, "mod_revision": true, "version": true,
+	"revision": true, "create_revision": true, "mod_revision": true, "version": true, "lease_id": true,
 	"createindex": true, "modifyindex": true, "lockindex": true,
 }
 
-// expiry matches the names, in lower case, under which dumps of Redis and other stores say when a key ends.
-var expiry = regexp.MustCompile(`^(p?ttl|p?expir(e|es|y|ation))[_-]?(at|in|time|date|ms|s|secs?|seconds)?$`)
-
-// noExpiry are the values of such a name for a key that does not end.
-var noExpiry = []string{"-1", "0", "null", ""}
-
-// decoders read the names key_base64, value_hex and so on, which kv prints in CSV and with -hex.
+// decoders read the names key_base64, value_hex and so on, which releases of kv have printed.
 var decoders = map[string]func(string) ([]byte, error){"base64": base64.StdEncoding.DecodeString, "hex": hex.DecodeString}
 
 const recordForm = `{"key": …, "value": …}`
@@ -47,6 +39,9 @@ func (j *jsonReader) records() error {
 		r, err := j.record()
 		if err != nil {
 			return err
+		}
+		if r.value.kind == 'n' && r.isListed {
+			return errorAt(r.line, "key %.100q has no value, as in the output of `list -keys-only`", r.key.data)
 		}
 		if r.value.kind == 0 {
 			return errorAt(r.line, "key %.100q has no value; expected %s; %s", r.key.data, recordForm, keyFieldAdvice)
@@ -99,6 +94,7 @@ type record struct {
 	line       int
 	key, value field
 	hasFlags   bool
+	isListed   bool     // it has a revision, as in the output of kv
 	others     []string // the first names that are not known, in quotes
 }
 
@@ -167,15 +163,10 @@ func (j *jsonReader) member(r *record) error {
 		if string(raw) != "0" {
 			j.note("Flags, as in line %d, are left out.", r.line)
 		}
-	case name == "lease":
-		if string(raw) != "0" && raw.Kind() != 'n' {
-			j.note("Keys with a lease, as in line %d, are imported without it and do not expire.", r.line)
-		}
-	case expiry.MatchString(name):
-		if !slices.Contains(noExpiry, strings.Trim(string(raw), `"`)) {
-			j.note("Keys with a time to live, as %.100q: %.40s in line %d, are imported without it and do not expire.",
-				written, raw, r.line)
-		}
+	case name == "revision" || name == "mod_revision":
+		r.isListed = true
+	case !metadata[name] && isLifetime(name):
+		return j.checkLifetime(r.line, written, strings.Trim(string(raw), `"`))
 	case !metadata[name] && len(r.others) < mostNamed:
 		r.others = append(r.others, strconv.Quote(written))
 	}

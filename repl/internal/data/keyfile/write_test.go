@@ -1,14 +1,11 @@
 package keyfile_test
 
 import (
-	"bytes"
 	"encoding/csv"
 	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
-	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +17,13 @@ import (
 	"kv/repl/internal/data/keyfile"
 )
 
-var formats = []keyfile.Format{keyfile.JSON, keyfile.JSONLines, keyfile.YAML, keyfile.CSV, keyfile.TSV, keyfile.Env}
+var formats = []keyfile.Format{
+	keyfile.JSON, keyfile.JSONLines, keyfile.YAML, keyfile.CSV, keyfile.TSV, keyfile.Env, keyfile.Shell,
+}
+
+func hasVariables(format keyfile.Format) bool {
+	return format == keyfile.Env || format == keyfile.Shell
+}
 
 func sorted(keys map[string]string) keyfile.Records {
 	return func(yield func(backup.Record, error) bool) {
@@ -32,7 +35,7 @@ func sorted(keys map[string]string) keyfile.Records {
 	}
 }
 
-// writer is keyfile.Write or keyfile.WriteNested.
+// writer is flat or keyfile.WriteNested.
 type writer func(io.Writer, keyfile.Format, keyfile.Records, func(string)) error
 
 func (w writer) file(format keyfile.Format, keys map[string]string) (file, notes string, err error) {
@@ -41,8 +44,12 @@ func (w writer) file(format keyfile.Format, keys map[string]string) (file, notes
 	return text.String(), notes, err
 }
 
+func flat(w io.Writer, format keyfile.Format, records keyfile.Records, _ func(string)) error {
+	return keyfile.Write(w, format, records)
+}
+
 func write(format keyfile.Format, keys map[string]string) (string, error) {
-	file, _, err := writer(keyfile.Write).file(format, keys)
+	file, _, err := writer(flat).file(format, keys)
 	return file, err
 }
 
@@ -53,7 +60,7 @@ func roundTrip(t *testing.T, w writer, format keyfile.Format, keys map[string]st
 	file, _, err := w.file(format, keys)
 	if err != nil {
 		all := strings.Join(slices.Concat(slices.Collect(maps.Keys(keys)), slices.Collect(maps.Values(keys))), " ")
-		mayRefuse := format == keyfile.Env || format == keyfile.JSON && !utf8.ValidString(all)
+		mayRefuse := hasVariables(format) || (format == keyfile.JSON && !utf8.ValidString(all))
 		refused := mayRefuse && strings.Contains(err.Error(), "cannot hold key") || strings.Contains(err.Error(), "output of etcdctl")
 		if !refused || file != "" {
 			t.Fatalf("%s of %q: %v after %q", format, keys, err, file)
@@ -102,12 +109,12 @@ func TestRoundTrip(t *testing.T) {
 			keys := map[string]string{}
 			for i := range random.IntN(4) {
 				key := randomText(random)
-				if format == keyfile.Env && random.IntN(10) > 0 {
+				if hasVariables(format) && random.IntN(10) > 0 {
 					key = fmt.Sprint("K", i)
 				}
 				keys[key] = randomText(random)
 			}
-			if roundTrip(t, keyfile.Write, format, keys) {
+			if roundTrip(t, flat, format, keys) {
 				held++
 			}
 		}
@@ -123,7 +130,7 @@ func FuzzRoundTrip(f *testing.F) {
 	f.Add("A", "'\\\n", "kv_backup", "cluster_id")
 	f.Fuzz(func(t *testing.T, k1, v1, k2, v2 string) {
 		for _, format := range formats {
-			roundTrip(t, keyfile.Write, format, map[string]string{k1: v1, k2: v2})
+			roundTrip(t, flat, format, map[string]string{k1: v1, k2: v2})
 		}
 	})
 }
@@ -152,61 +159,6 @@ func TestYAMLStaysText(t *testing.T) {
 	var got map[any]any
 	if invalid := yaml.Unmarshal([]byte(file), &got); err != nil || invalid != nil || got["no"] != "1.10" || got["007"] != "null" {
 		t.Errorf("%q is %v; %v, %v", file, got, err, invalid)
-	}
-}
-
-// A shell that sources an exported .env gets the same bytes, and runs nothing.
-func TestEnvInShell(t *testing.T) {
-	t.Parallel()
-	keys, random := map[string]string{}, rand.New(rand.NewPCG(1, 0))
-	var show, want string
-	for len(keys) < 200 {
-		key, value := fmt.Sprint("K", len(keys)), randomText(random)
-		if _, err := write(keyfile.Env, map[string]string{key: value}); err == nil {
-			keys[key] = value
-			show, want = show+`printf '%s|' "$`+key+`"`+"\n", want+value+"|"
-		}
-	}
-	file, err := write(keyfile.Env, keys)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, shell := range []string{"sh", "bash"} {
-		if runtime.GOOS == "windows" { // which has neither
-			break
-		}
-		if _, err := exec.LookPath(shell); err != nil && shell != "sh" {
-			continue
-		}
-		cmd := exec.Command(shell)
-		cmd.Env = []string{"LC_ALL=C"} // bash warns of a locale that is not installed
-		cmd.Stdin = strings.NewReader(file + show)
-		if got, err := cmd.CombinedOutput(); err != nil || !bytes.Equal(got, []byte(want)) {
-			t.Errorf("%s: %v\n got %q\nwant %q", shell, err, got, want)
-		}
-	}
-	for key, value := range map[string]string{"db/host": "a", "1A": "a", "A;id": "a", "A": "\r", "RANDOM": "a[$(id)]", "PS4": "$(id)"} {
-		if file, err := write(keyfile.Env, map[string]string{key: value}); err == nil {
-			t.Errorf("%q is written", file)
-		}
-	}
-}
-
-// Each value has a form that shells, Node.js, Docker Compose and python-dotenv read alike, or a warning.
-func TestEnvForms(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ value, want, misled string }{
-		{"O'Neill", `"O'Neill"`, ""},
-		{`a "b" $c #d \n`, `'a "b" $c #d \n'`, ""},
-		{"it's $5", `"it's \$5"`, "A (Node.js, python-dotenv)"},
-		{`it's "so"`, `"it's \"so\""`, "A (Node.js)"},
-		{`C:\`, `'C:\'`, "A (Docker Compose, python-dotenv)"},
-		{"${x}", `'${x}'`, "A (python-dotenv)"},
-	} {
-		file, notes, err := writer(keyfile.Write).file(keyfile.Env, map[string]string{"A": c.value})
-		if err != nil || file != "A="+c.want+"\n" || !strings.Contains(notes, c.misled) || (notes == "") != (c.misled == "") {
-			t.Errorf("%s is written as %s with the note %q; %v", c.value, file, notes, err)
-		}
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"kv/proto/textfile"
 )
 
 // yamlReader walks the tree of a document. It takes the text of scalars, so `no` and `1.10` are not converted.
@@ -30,6 +32,10 @@ func readYAML(s *source) error {
 		return errorAt(root.Line, "expected a mapping, such as `name: value`, not a list; %s", keyFieldAdvice)
 	case root.Kind != yaml.MappingNode:
 		return errorAt(root.Line, "expected a mapping, such as `name: value`")
+	case s.guessed:
+		if err := checkGuessOfYAML(root); err != nil {
+			return err
+		}
 	}
 	return (&yamlReader{source: s}).nested(root, place{})
 }
@@ -62,6 +68,7 @@ const escapedSlash = `\U0000002f`
 
 // parseYAML returns the documents of a file that are not empty.
 func parseYAML(text []byte) (all []*yaml.Node, err error) {
+	text = asVersion11(text)
 	replaces := bytes.Contains(text, []byte(`\/`)) && !bytes.Contains(text, []byte(escapedSlash))
 	if replaces {
 		text = []byte(strings.NewReplacer(`\\`, `\\`, `\/`, escapedSlash).Replace(string(text)))
@@ -82,6 +89,12 @@ func parseYAML(text []byte) (all []*yaml.Node, err error) {
 	}
 }
 
+// asVersion11 replaces the directive %YAML 1.2, which the parser refuses. The versions differ in the types of scalars,
+// which are read as text.
+func asVersion11(text []byte) []byte {
+	return bytes.ReplaceAll(append([]byte("\n"), text...), []byte("\n%YAML 1.2"), []byte("\n%YAML 1.1"))[1:]
+}
+
 // restoreSlashes undoes the replacement of \/ outside double quotes, where it is no escape.
 func restoreSlashes(n *yaml.Node) {
 	if n.Style&yaml.DoubleQuotedStyle == 0 {
@@ -92,8 +105,8 @@ func restoreSlashes(n *yaml.Node) {
 	}
 }
 
-// lineOf finds the line of an error that names none: the first line with which the beginning of the file has the error.
-// The parser leaves out line 1, and knows no line for a control character or an unknown alias.
+// lineOf finds the line of an error: the first line with which the beginning of the file has that error. The parser
+// names no line, or the one where the surrounding block begins.
 func lineOf(wrong error, text []byte) int {
 	var ends []int
 	end := 0
@@ -101,9 +114,14 @@ func lineOf(wrong error, text []byte) int {
 		end += len(line)
 		ends = append(ends, end)
 	}
-	return 1 + sort.Search(len(ends)-1, func(i int) bool {
-		_, err := parseYAML(text[:ends[i]])
+	isSame := func(text []byte) bool {
+		_, err := parseYAML(text)
 		return err != nil && err.Error() == wrong.Error()
+	}
+	return 1 + sort.Search(len(ends)-1, func(i int) bool {
+		beginning := text[:ends[i]:ends[i]]
+		// A beginning that ends between brackets may have the same error for that reason, but not after a comma.
+		return isSame(beginning) && isSame(append(beginning, ','))
 	})
 }
 
@@ -119,9 +137,10 @@ var invisible = []struct {
 // explainYAML puts an error of the parser in the form of the others.
 func explainYAML(err error, text []byte) error {
 	what := strings.TrimPrefix(err.Error(), "yaml: ")
-	if !strings.HasPrefix(what, "line ") {
-		what = errorAt(lineOf(err, text), "%s", what).Error()
+	if strings.HasPrefix(what, "line ") {
+		_, what, _ = strings.Cut(what, ": ")
 	}
+	what = errorAt(lineOf(err, text), "%s", what).Error()
 	for _, mistake := range invisible {
 		if at := mistake.pattern.FindIndex(text); at != nil {
 			what += fmt.Sprintf("; line %d %s", 1+bytes.Count(text[:at[0]], []byte("\n")), mistake.what)
@@ -272,6 +291,8 @@ func scalarText(n *yaml.Node) (string, error) {
 			return "", errorAt(n.Line, "the !!binary value is not base64")
 		}
 		return string(data), nil
+	case n.Style == 0 && strings.Contains(n.Value, textfile.ByteOrderMark):
+		return "", errMark(n.Line)
 	case n.Style == 0 && (strings.HasPrefix(n.Value, "\u00a0") || strings.Contains(n.Value, ":\u00a0")):
 		return "", errorAt(n.Line, "a no-break space is neither indentation nor a separator; replace it with a space, or put the text in quotes")
 	}

@@ -1,0 +1,83 @@
+package keyfile
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kv/client/backup"
+	"kv/proto/textfile"
+)
+
+// This file writes keys as variables: .env for shells, Node.js, Docker Compose and python-dotenv, and sh for shells
+// alone. A key is refused if one of these readers would get another value, or run it.
+
+var (
+	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	// shellVariable matches the names to which bash or zsh gives a meaning of its own. The shell refuses or changes the
+	// value, or runs a command in it, whatever the quotes. For example, zsh makes path its PATH.
+	shellVariable = regexp.MustCompile(`^(_|BASH\w*|ZSH_\w+|zsh_\w+|R?PS\d|[RS]?PROMPT\d?|PROMPT_COMMAND|` +
+		`MAILPATH|MODULE_PATH|E?[UG]ID|GROUPS|USERNAME|PPID|S?RANDOM|LINENO|HISTCMD|HISTCHARS|SHELLOPTS|` +
+		`EPOCH(SECONDS|REALTIME)|ARGC|DIRSTACK|PIPESTATUS|FUNCNAME|KEYBOARD_HACK|TTYIDLE|(READ)?NULLCMD|` +
+		`(cd|f|mail|man|module_)?path|fignore|psvar|` +
+		`argv|prompt|(pipe)?status|signals|watch|histchars|history(words)?|dirstack|commands|options|parameters|` +
+		`modules|keymaps|widgets|term(cap|info)|(named|user|job)dirs|usergroups|job(states|texts)|` +
+		`func(stack|(file|source)?trace)|(dis_)?([gs]?aliases|builtins|functions(_source)?|patchars|reswords))$`)
+	// integerVariables are evaluated as arithmetic, which can run commands. A plain number is safe.
+	integerVariables = strings.Fields(`COLUMNS ERRNO FUNCNEST HISTSIZE KEYTIMEOUT LINES LISTMAX LOGCHECK MAILCHECK
+		OPTIND SAVEHIST SECONDS SHLVL TRY_BLOCK_ERROR TRY_BLOCK_INTERRUPT ZLE_RPROMPT_INDENT
+		BAUD DIRSTACKSIZE PERIOD REPORTMEMORY REPORTTIME TMOUT`)
+	// loadsCode matches the options with which Node.js runs a module.
+	loadsCode = regexp.MustCompile(`(^|[\s"])(-r|--require|--import|--(experimental.)?loader)\b`)
+)
+
+func refuseShell(r backup.Record) string {
+	switch {
+	case !variableName.MatchString(r.Key):
+		return "the name of a variable has only letters, digits and _, and does not begin with a digit"
+	case shellVariable.MatchString(r.Key):
+		return "bash or zsh has a variable of its own with this name"
+	case slices.Contains(integerVariables, r.Key) && !smallInteger.Match(r.Value):
+		return "a shell would evaluate its value"
+	case bytes.ContainsAny(r.Value, "\x00\r"), bytes.Contains(r.Value, []byte("\n"+textfile.ByteOrderMark)):
+		return "its value has a zero byte, a carriage return or a byte order mark"
+	}
+	return refuseBinary(r)
+}
+
+// refuseEnv refuses what has no form that all readers take as it is. In single quotes, python-dotenv expands ${x} and
+// unescapes \\, and it and Docker Compose take \' for an apostrophe. A value with an apostrophe needs double quotes, in
+// which no escape has the same meaning in a shell and in Node.js.
+func refuseEnv(r backup.Record) string {
+	switch value, why := string(r.Value), refuseShell(r); {
+	case why != "":
+		return why
+	case strings.Contains(value, `'`) && strings.ContainsAny(value, "\"$`\\"):
+		return "Node.js would misread a value with both ' and one of \" $ \\ `"
+	case strings.HasSuffix(value, `\`):
+		return `Docker Compose and python-dotenv would misread a value that ends with \`
+	case strings.Contains(value, `\\`), strings.Contains(value, "${"):
+		return `python-dotenv would misread a value with \\ or ${`
+	case r.Key == "NODE_OPTIONS" && loadsCode.MatchString(value):
+		return "Node.js would run the module that its value names"
+	}
+	return ""
+}
+
+func writeEnv(w io.Writer, records Records) error {
+	return writeEach(w, records, func(b []byte, r backup.Record) []byte {
+		if bytes.ContainsRune(r.Value, '\'') {
+			return fmt.Appendf(b, "%s=\"%s\"\n", r.Key, r.Value)
+		}
+		return fmt.Appendf(b, "%s='%s'\n", r.Key, r.Value)
+	})
+}
+
+func writeShell(w io.Writer, records Records) error {
+	return writeEach(w, records, func(b []byte, r backup.Record) []byte {
+		return fmt.Appendf(b, "export %s='%s'\n", r.Key, bytes.ReplaceAll(r.Value, []byte(`'`), []byte(`'\''`)))
+	})
+}

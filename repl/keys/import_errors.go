@@ -1,0 +1,63 @@
+package keys
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+
+	"kv/proto/kverr"
+	"kv/repl/command"
+	"kv/repl/internal/data/keyfile"
+	"kv/repl/internal/lang/paste"
+)
+
+// explain turns an error that the user can resolve into a refusal, which shows the lines that do so.
+func (f importFile) explain(env *command.Env, given *flag.FlagSet, err error) error {
+	needs, found := errors.AsType[*keyfile.FlagError](err)
+	if !found {
+		return err
+	}
+	var lines []string
+	for _, choice := range needs.Choices {
+		lines = append(lines, fileLine(env, "import", f.Name, f.prefix, f.flagsWith(given, strings.Fields(choice))))
+	}
+	return refusal(err, lines)
+}
+
+// flagsWith returns the flags of the import, with choice in place of the flag that has its name.
+func (f importFile) flagsWith(given *flag.FlagSet, choice []string) (flags []string) {
+	values := map[string]string{
+		"format": string(f.Format), "encoding": f.Encoding, "key-field": f.KeyField, "document": fmt.Sprint(f.Document),
+	}
+	given.Visit(func(one *flag.Flag) {
+		name := "-" + one.Name
+		switch {
+		case name == choice[0]:
+		case values[one.Name] != "":
+			flags = append(flags, name, values[one.Name])
+		case slices.Contains([]string{"-dry-run", "-drop-lease", "-prune", "-y"}, name) && one.Value.String() == "true":
+			flags = append(flags, name)
+		}
+	})
+	return append(flags, choice...)
+}
+
+// fileLine returns a line of import or export for advice.
+func fileLine(env *command.Env, verb, name, prefix string, flags []string) string {
+	words := []string{verb, name}
+	if prefix != "" {
+		words = append(words, prefix)
+	}
+	if name == "-" { // paste.Line would put "--" before it
+		rest := strings.TrimPrefix(paste.Line(env.LineStart, words[2:], flags), env.LineStart)
+		return env.LineStart + verb + " - " + rest
+	}
+	return paste.Line(env.LineStart, words, flags)
+}
+
+// refusal returns an error with the exit code for misuse, below which the lines are shown.
+func refusal(err error, lines []string) error {
+	return kverr.Advise(command.Misuse("%v", err), "  "+strings.Join(lines, "\n  "))
+}

@@ -71,6 +71,9 @@ type RevokeResult struct {
 	Header
 	// Deleted is the number of keys that were attached to the lease.
 	Deleted uint64
+	// Uncounted is true if that number is not known, and Deleted is 0.
+	// etcd tells the number only to a user who may read the keys.
+	Uncounted bool
 }
 
 // Revoke ends a lease and deletes its keys, all at one revision. Errors: ErrLeaseNotFound if it has
@@ -79,7 +82,10 @@ func (c *Client) Revoke(ctx context.Context, lease LeaseID) (RevokeResult, error
 	id := new(kvv1.RequestID)
 	resp, err := invoke[kvv1.RevokeLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id, DeletesMany: true},
 		kvv1.Leases_RevokeLease_FullMethodName, &kvv1.RevokeLeaseRequest{Lease: uint64(lease), RequestId: id})
-	return RevokeResult{headerOf(resp.GetHeader()), resp.GetDeleted()}, err
+	if resp.GetDeleted() == etcd.Uncounted {
+		return RevokeResult{Header: headerOf(resp.GetHeader()), Uncounted: true}, err
+	}
+	return RevokeResult{Header: headerOf(resp.GetHeader()), Deleted: resp.GetDeleted()}, err
 }
 
 // Lease is a lease as the leader sees it.

@@ -197,7 +197,7 @@ func Limit(n int) ReadOption {
 	}
 }
 
-// KeysOnly leaves the values out of a List.
+// KeysOnly leaves the values out of a List. etcd 3.7 and later leave out the leases, too.
 func KeysOnly() ReadOption {
 	return func(r *readConfig) { set(&r.given, "KeysOnly", &r.keysOnly, true) }
 }

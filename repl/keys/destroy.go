@@ -62,8 +62,9 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()
 	l, err := env.Client.LeaseInfo(ctx, id)
+	mayOnlyWrite := errors.Is(err, client.ErrPermissionDenied) && env.Client.IsEtcd(ctx)
 	switch {
-	case print.IsLasting(err), errors.Is(err, client.ErrCanceled): // the revocation meets that error, too
+	case print.IsLasting(err) && !mayOnlyWrite, errors.Is(err, client.ErrCanceled): // the revocation fails, too
 		return true, nil
 	case err != nil:
 		return env.Confirm(fmt.Sprintf("Revoke lease %d and delete its keys?", id)), nil

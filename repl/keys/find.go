@@ -101,8 +101,10 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 				yield(hit{}, explainDenied(ctx, env, err))
 				return
 			}
+			leaseUnknown := c.KeysOnly && hidesLeases(ctx, env)
 			for i := range page {
 				h, ok := s.match(&page[i])
+				h.leaseUnknown = leaseUnknown
 				if !ok {
 					continue
 				}

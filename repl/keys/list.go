@@ -110,10 +110,11 @@ func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq
 				return
 			}
 			shown += len(page)
+			leaseUnknown := l.keysOnly && hidesLeases(ctx, env)
 			for i := range page {
 				p := *pairOf(&page[i])
 				if l.keysOnly {
-					p.Value = nil
+					p.Value, p.leaseUnknown = nil, leaseUnknown
 				}
 				if !yield(p, nil) {
 					return

@@ -47,11 +47,17 @@ func encodesItself(v any) bool {
 	return false
 }
 
+// Partial is an answer that may not know some of its fields. JSON leaves those out, because null would say "none".
+type Partial interface {
+	IsUnknown(field string) bool
+}
+
 // fieldsOf returns the fields of a struct. took is the time that its command took, 0 if that is not known.
 func fieldsOf(v any, took Duration) []field {
 	rv := reflect.ValueOf(v)
 	tags := tagsOf(rv.Type())
 	fields := make([]field, 0, len(tags))
+	partial, _ := v.(Partial)
 	for _, t := range tags {
 		value, err := rv.FieldByIndexErr(t.index)
 		if err != nil { // an embedded pointer is nil
@@ -62,6 +68,9 @@ func fieldsOf(v any, took Duration) []field {
 		}
 		f := field{name: t.name, value: value.Interface(), null: t.null, rank: t.rank}
 		f.absent = (t.omitZero || t.null) && value.IsZero() || t.omitEmpty && isEmpty(value)
+		if f.absent && partial != nil && partial.IsUnknown(t.name) {
+			f.null = false
+		}
 		earlier := -1
 		if t.optional {
 			earlier = slices.IndexFunc(fields, func(f field) bool { return f.name == t.name })

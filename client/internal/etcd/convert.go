@@ -88,9 +88,10 @@ var sortTargets = map[kvv1.SortBy]pb.RangeRequest_SortTarget{
 	kvv1.SortBy_SORT_BY_VERSION: pb.RangeRequest_VERSION, kvv1.SortBy_SORT_BY_VALUE: pb.RangeRequest_VALUE,
 }
 
-// rangeRequest translates a list in a transaction, which cannot have pages.
+// rangeRequest translates a list in a transaction, which cannot have pages. It asks for the values in any case, because
+// etcd 3.7 leaves out the leases with them.
 func rangeRequest(r *kvv1.ListRequest) *pb.RangeRequest {
-	q := &pb.RangeRequest{Limit: signed(r.Limit), Revision: signed(r.Revision), KeysOnly: r.KeysOnly, CountOnly: r.CountOnly,
+	q := &pb.RangeRequest{Limit: signed(r.Limit), Revision: signed(r.Revision), CountOnly: r.CountOnly,
 		MinModRevision: signed(r.MinModRevision), MaxModRevision: signed(r.MaxModRevision), SortTarget: sortTargets[r.SortBy],
 		MinCreateRevision: signed(r.MinCreateRevision), MaxCreateRevision: signed(r.MaxCreateRevision)}
 	q.Key, q.RangeEnd = span(nil, orAll(r.Range))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sort"
 	"sync/atomic"
@@ -57,13 +58,18 @@ func (s server) keepAlive(ctx context.Context, r *kvv1.KeepAliveLeaseRequest) (*
 	return &kvv1.KeepAliveLeaseResponse{Header: s.header(ctx, resp.Header), TtlMs: millis(resp.TTL)}, nil
 }
 
+// Uncounted is the number of deleted keys in the answer to a revocation by a user who may not read these keys.
+const Uncounted = math.MaxUint64
+
 // revoke counts the keys beforehand, since etcd does not say how many it has deleted.
 func (s server) revoke(ctx context.Context, r *kvv1.RevokeLeaseRequest) (*kvv1.RevokeLeaseResponse, error) {
 	if r.Lease == 0 {
 		return nil, kverr.ErrInvalid.Withf("the lease ID must not be 0")
 	}
 	before, err := s.leaseStatus(aside(ctx), r.Lease)
-	if err != nil {
+	if errors.Is(err, kverr.ErrPermissionDenied) { // a revocation needs only the right to write them
+		before = &kvv1.LeaseStatus{KeyCount: Uncounted}
+	} else if err != nil {
 		return nil, err
 	}
 	resp, err := call(ctx, s, s.lease().LeaseRevoke, &pb.LeaseRevokeRequest{ID: int64(r.Lease)})

@@ -164,6 +164,9 @@ func (t *translation) response(r *kvv1.TxnRequest, resp *pb.TxnResponse) *kvv1.T
 			op.Response = &kvv1.ResponseOp_Get{Get: &kvv1.GetResponse{Kv: first(found.GetKvs())}}
 		case *kvv1.RequestOp_List:
 			l := &kvv1.ListResponse{Kvs: keyValues(found.GetKvs()), More: found.GetMore()}
+			for i := 0; r.List.KeysOnly && i < len(l.Kvs); i++ {
+				l.Kvs[i].Value = nil
+			}
 			if r.List.GetCount() || r.List.GetCountOnly() {
 				l.Count = uint64(found.GetCount())
 			}

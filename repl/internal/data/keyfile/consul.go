@@ -80,8 +80,9 @@ func (v *valueDecoder) flush() (err error) {
 		case err != nil && v.Format == Consul:
 			return errorAt(r.line, "the value is not base64, as it would be in an export of Consul")
 		case err != nil:
-			return askFor(errorAt(r.line, `the file has "flags" like an export of Consul, but this value is not base64; `+
-				"-format consul-plain takes all values as they are"), "-format consul-plain")
+			err = errorAt(r.line, `the file has "flags" like an export of Consul, but this value is not base64; `+
+				"-format consul-plain takes all values as they are")
+			return askFor(err, "-format consul-plain")
 		}
 		if err := v.emit(r.line, string(r.key.data), value); err != nil {
 			return err

@@ -96,7 +96,8 @@ var comment = regexp.MustCompile(`[ \t]#`)
 func (e *envReader) checkRest() error {
 	switch {
 	case strings.Contains(strings.TrimSpace(e.rest), "\r"):
-		return errorAt(e.line, "a carriage return does not end this line; save the file with one kind of line end")
+		return errorAt(e.line, "a carriage return does not end this line; "+
+			"save the file with one kind of line end")
 	case strings.Contains(e.rest, textfile.ByteOrderMark):
 		return errMark(e.line)
 	}

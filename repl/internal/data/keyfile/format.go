@@ -62,16 +62,17 @@ type codec struct {
 }
 
 var codecs = map[Format]codec{
-	JSON:        {title: "JSON", read: readJSON, readObjects: readJSONObjects, refuse: refuseBinary, write: writeJSON, nest: nestJSON},
-	JSONLines:   {title: "JSON Lines", read: readJSONLines, readObjects: readJSONObjects, refuse: refuseNothing, write: writeJSONLines},
-	YAML:        {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
-	CSV:         {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
-	TSV:         {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
-	Env:         {title: ".env", read: readEnv, refuse: refuseEnv, write: writeEnv},
-	Shell:       {title: "a shell script", read: readEnv, refuse: refuseShell, write: writeShell},
-	TOML:        {title: "TOML", read: readTOML},
-	Properties:  {title: ".properties", read: readProperties},
-	Consul:      {title: "an export of Consul", read: readJSONLines},
+	JSON:       {title: "JSON", read: readJSON, readObjects: readJSONObjects, refuse: refuseBinary, write: writeJSON, nest: nestJSON},
+	JSONLines:  {title: "JSON Lines", read: readJSONLines, readObjects: readJSONObjects, refuse: refuseNothing, write: writeJSONLines},
+	YAML:       {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
+	CSV:        {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
+	TSV:        {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
+	Env:        {title: ".env", read: readEnv, refuse: refuseEnv, write: writeEnv},
+	Shell:      {title: "a shell script", read: readEnv, refuse: refuseShell, write: writeShell},
+	TOML:       {title: "TOML", read: readTOML},
+	Properties: {title: ".properties", read: readProperties},
+	Consul:     {title: "an export of Consul", read: readJSONLines},
+
 	ConsulPlain: {title: "a dump of Consul", read: readJSONLines},
 }
 

@@ -237,8 +237,8 @@ func (c codec) check(records Records) error {
 		}
 		err = fmt.Errorf("%s cannot hold key %.100q: %s", c.title, r.Key, why)
 		if refuseShell(r) == "" {
-			return askFor(fmt.Errorf("%w; -format sh writes it for shells alone, and JSON Lines and CSV hold any key", err),
-				"-format sh", "-format jsonl")
+			err = fmt.Errorf("%w; -format sh writes it for shells alone, and JSON Lines and CSV hold any key", err)
+			return askFor(err, "-format sh", "-format jsonl")
 		}
 		return askFor(fmt.Errorf("%w; JSON Lines and CSV hold any key", err), "-format jsonl")
 	}

@@ -49,8 +49,8 @@ func (h *header) listedRow(s *source, line int, cells []string) error {
 	return s.emit(line, string(key), value)
 }
 
-// read returns the exact bytes of the cell in a column. `list` puts an apostrophe before a cell that a spreadsheet would
-// take for a formula, also before base64 that begins with +. A spreadsheet may drop that apostrophe.
+// read returns the exact bytes of the cell in a column. `list` puts an apostrophe before a cell that a spreadsheet
+// would take for a formula, also before base64 that begins with +. A spreadsheet may drop that apostrophe.
 func (f form) read(cells []string, column int) ([]byte, error) {
 	text := cells[column]
 	if f.isHex {

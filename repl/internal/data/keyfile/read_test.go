@@ -65,7 +65,6 @@ func TestJSON(t *testing.T) {
 		`{}`:                                      "",
 		`[]`:                                      "",
 		`[{"key":"a","value":{"base64":"/w=="},"revision":2,"version":1}]`:                "a=\xff",
-		`[{"key":"a","value":"1","lease":7}]`:                                             "error: line 1: the key expires…",
 		`[{"key":"db/","flags":0,"value":""},{"key":"db/host","flags":0,"value":"bG9j"}]`: "db/= db/host=loc",
 		`[{"LockIndex":0,"Key":"a","Flags":42,"Value":null}]`:                             "a= note: Flags, as in line 1, are left out.",
 		`{"header":{"revision":2},"kvs":[{"key":"YQ==","value":"MQ=="},{"key":"Yg=="}]}`:  "a=1 b=",
@@ -101,15 +100,15 @@ func TestJSONLines(t *testing.T) {
 		"{\"key\":\"a\",\"value\":1.10}\n\n {\"Value\":{\"x\": [1]},\"KEY\":7}": `a=1.10 7={"x": [1]}`,
 		`{"key":"a","value":"` + long + `"}`:                                    "a=" + long,
 		`{"key":"a","value":"1","ttl":-1}`:                                      `a=1`,
-		`{"db":0,"key":"a","ttl":300,"value":"1"}`:                              `error: line 1: the key expires ("ttl" is "300")…`,
-		`{"key":"a","value":"1","why":2}`:                                       `a=1 note: Only keys and values are imported, not "why" in line 1.`,
-		"":                                                                      "",
-		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\"}":                          `error: line 2: key "b" has no value…`,
-		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",":                          "error: line 2: the file ends within…",
-		"\n\n{\"a\":1}":                                                         "error: line 3: the object has no key…",
-		`{"key_hex":"61","value_base64":"/w=="}`:                                "a=\xff",
-		`{"key":"a","Key":"b","value":1}`:                                       `error: line 1: duplicate name "Key"`,
-		`{"key":"a","value":{"base64":"?"}}`:                                    "error: line 1: the value is not valid…",
+
+		`{"key":"a","value":"1","why":2}`: `a=1 note: Only keys and values are imported, not "why" in line 1.`,
+		"":                                "",
+		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\"}": `error: line 2: key "b" has no value…`,
+		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",": "error: line 2: the file ends within…",
+		"\n\n{\"a\":1}":                          "error: line 3: the object has no key…",
+		`{"key_hex":"61","value_base64":"/w=="}`: "a=\xff",
+		`{"key":"a","Key":"b","value":1}`:        `error: line 1: duplicate name "Key"`,
+		`{"key":"a","value":{"base64":"?"}}`:     "error: line 1: the value is not valid…",
 	})
 }
 
@@ -276,7 +275,9 @@ func TestConsul(t *testing.T) {
 	many := strings.Repeat(`{"key":"a","value":"AAAA"}`+"\n", 10_000)
 	check(t, keyfile.JSON, map[string]string{
 		`[{"key":"a","value":"MQ==","mod_revision":2}]`: "a=MQ==",
-		plain:                                    `error: the file has "flags" like an export of Consul, but plain words…`,
+
+		plain: `error: the file has "flags" like an export of Consul, but plain words…`,
+
 		`[{"key":"a","flags":0,"value":"/w=="}]`: "a=\xff",
 		`[{"key":"a","flags":0,"value":"MQ=="},{"key":"b","value":"Mg=="},{"key":"c","value":"AAEC"}]`: "a=1 b=2 " +
 			"c=\x00\x01\x02",
@@ -408,6 +409,7 @@ func TestLease(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{
 		`{"key":"a","value":"1","lease":7}`,
+		`{"key":"a","ttl":300,"value":"1"}`,
 		`{"key":"a","value":"1","expires_at":"2030-01-01"}`,
 		`[{"Key":"a","Flags":0,"Value":"MQ==","Session":"adf4238a"}]`,
 		`{"header":{},"kvs":[{"key":"YQ==","value":"MQ==","lease":7587869}]}`,

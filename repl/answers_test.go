@@ -83,7 +83,50 @@ var answersAsText = []answerCase{
 	{"-", `txn 'put dst $v'`, "-"},
 	{"-prev", `txn 'put dst -- $v'`, "-prev"},
 	{"-prev", `txn; put dst -- $v; list -from $v; commit`, "-prev"},
-	{"new -prev", `txn "put dst $v"`, "new"}, // double quotes paste text into code, as in sh
+
+	{"new", `txn "put dst $v"`, "new"},
+	{"-5", `txn "put dst $v"`, "-5"},
+	{"x; y", `set r = put dst new; txn "if mod dst = $r; put dst newer"`, "newer"},
+	{"x; y", `set v 'put dst new; get dst'; txn $v`, "new"},
+	{"new", `set b "put dst $v; get dst"; txn $b`, "new"},
+}
+
+// answersAsCode are refused. If they have a dst, the error suggests a line that stores it.
+var answersAsCode = []answerCase{
+	{"x; delete dst", `txn "put dst $v"`, "x; delete dst"},
+	{"x'; delete dst; get 'y", `txn "put dst '<$v>'" -y`, "<x'; delete dst; get 'y>"},
+	{`x"; get "y`, `txn "put dst \"$v.\""`, `x"; get "y.`},
+	{"new -prev", `txn "put dst $v"`, "new -prev"},
+	{"$sub", `txn "put dst $v"`, "$sub"},
+	{"", `txn "put dst $v"`, ""},
+	{"-prefix", `txn "delete d $v"`, ""},
+	{"delete dst", `txn $v`, ""},
+	{"x; delete dst", `set b "put a $v"; set c $b; txn $c`, ""},
+	{"x; delete dst", `every -n 1 1s txn "put a $v"`, ""},
+	{"x; delete dst", `set r = txn "put a $v"`, ""},
+	{"x; exit 9", `lock j -run "echo $v"`, ""},
+	{"$(exit 9)", `watch j -count 1 "-run=echo $v"`, ""},
+	{"x; exit 9", `lock j -- sh -c "echo $v"`, ""},
+}
+
+func TestAnswerNeverBecomesCode(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 1)
+		for _, c := range answersAsCode {
+			code, errs, dst := c.run(t, s)
+			if code != print.ExitUsage || !strings.Contains(errs, "would run as code") || dst != "old" {
+				t.Errorf("%s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
+			}
+			if c.dst == "" {
+				continue
+			}
+			_, c.script, _ = strings.Cut(strings.ReplaceAll(errs, "line 2: ", ""), "write\n")
+			if code, errs, dst := c.run(t, s); code != print.ExitOK || dst != c.dst {
+				t.Errorf("suggested %s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
+			}
+		}
+	})
 }
 
 func TestAnswerNeverBecomesAFlag(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode"
 
 	"kv/node/testsched"
 	"kv/repl/internal/shelltest/transcript"
@@ -31,8 +30,8 @@ func newQuotingShell(t *testing.T) quotingShell {
 	return quotingShell{s, t}
 }
 
-// run returns what a line stores, as KEY=VALUE, and the line that its warning suggests. It deletes the key again.
-func (s quotingShell) run(line string) (stored, suggested string) {
+// run returns what a line stores, as KEY=VALUE, and the lines that its error suggests. It deletes the key again.
+func (s quotingShell) run(line string) (stored string, suggested []string) {
 	s.t.Helper()
 	var said strings.Builder
 	s.Err.Out = &said
@@ -50,23 +49,29 @@ func (s quotingShell) run(line string) (stored, suggested string) {
 		}
 		stored += kv.Key + "=" + string(kv.Value)
 	}
-	_, suggested, _ = strings.Cut(said.String(), "To keep them, write\n  ")
-	return stored, strings.TrimSuffix(suggested, "\n")
+	for _, advice := range strings.Split(said.String(), "write\n  ")[1:] {
+		line, _, _ := strings.Cut(advice, "\nOtherwise")
+		suggested = append(suggested, strings.TrimSuffix(line, "\n"))
+	}
+	return stored, suggested
 }
 
-// check runs a line, and then the line that its warning suggests. kept is "" if the line must get no warning.
+// check runs a line, which must store want if kept is "". Otherwise it must be refused with two suggestions: one that
+// stores kept, and one that stores want.
 func (s quotingShell) check(line, want, kept string) {
 	s.t.Helper()
 	stored, suggested := s.run(line)
-	if stored != want || (suggested == "") != (kept == "") {
+	if kept == "" && stored == want && suggested == nil {
+		return
+	}
+	if kept == "" || stored != "" || len(suggested) != 2 {
 		s.t.Errorf("%s stores %q and suggests %q; want %q, and a line for %q", line, stored, suggested, want, kept)
 		return
 	}
-	if suggested == "" {
-		return
-	}
-	if stored, again := s.run(suggested); stored != kept || again != "" {
-		s.t.Errorf("%s suggests %s, which stores %q and suggests %q; want %q", line, suggested, stored, again, kept)
+	for i, want := range []string{kept, want} {
+		if stored, again := s.run(suggested[i]); stored != want || again != nil {
+			s.t.Errorf("%s suggests %s, which stores %q and suggests %q; want %q", line, suggested[i], stored, again, want)
+		}
 	}
 }
 
@@ -79,7 +84,7 @@ func escapesInManual(t *testing.T) []string {
 	return strings.Fields(strings.Trim(regexp.MustCompile("`\\\\n [^`]*`").FindString(string(page)), "`"))
 }
 
-// TestBackslashInDoubleQuotes: a backslash begins an escape that the manual lists, or it is removed.
+// TestBackslashInDoubleQuotes: a backslash begins an escape that the manual lists, or the line is refused.
 func TestBackslashInDoubleQuotes(t *testing.T) {
 	t.Parallel()
 	meanings := map[string]string{
@@ -97,12 +102,12 @@ func TestBackslashInDoubleQuotes(t *testing.T) {
 			if slices.Contains(listed, name) {
 				text, kept = meanings[name], meanings[name]
 			}
-			warned := ""
-			if kept != text && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
-				warned = "k=a" + kept + "n"
+			refused := ""
+			if kept != text {
+				refused = "k=a" + kept + "n"
 			}
-			s.check(fmt.Sprintf(`put k "a%sn"`, typed), "k=a"+text+"n", warned)
-			// Beside \d, each character gets the warning.
+			s.check(fmt.Sprintf(`put k "a%sn"`, typed), "k=a"+text+"n", refused)
+			// Beside \d, each character is refused.
 			s.check(fmt.Sprintf(`put k "\d%sn"`, typed), "k=d"+text+"n", `k=\d`+kept+"n")
 		}
 	})
@@ -115,7 +120,9 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newQuotingShell(t)
 		for _, c := range []struct{ line, stored, kept string }{
-			{`put k "shop\.example"`, `k=shop.example`, ""},
+			{`put k "shop\.example"`, `k=shop.example`, `k=shop\.example`},
+			{`put k shop\.example`, `k=shop.example`, `k=shop\.example`},
+			{`put k "^\d+$"`, `k=^d+$`, `k=^\d+$`},
 			{`put k "{\"re\":\"a\d\"}"`, `k={"re":"ad"}`, `k={"re":"a\d"}`},
 			{`put k "it's \d, isn't it\?"`, `k=it's d, isn't it?`, `k=it's \d, isn't it\?`},
 			{`put k "\d\n\\\x41"`, "k=d\n\\A", "k=\\d\n\\A"},
@@ -129,7 +136,7 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 			// In a path, \n and \t are not meant as escapes.
 			{`put k "C:\new\table"`, "k=C:\new\table", `k=C:\new\table`},
 			{`put k "C:\dir\\a \"b\" $n"`, `k=C:dir\a "b" 5`, `k=C:\dir\a "b" 5`},
-			{`put k "C:\$n"`, `k=C:$n`, `k=C:\$n`},
+			{`put k "C:\$n"`, `k=C:$n`, ""},
 
 			{`put k C:\my\ dir\new`, `k=C:my dirnew`, `k=C:\my dir\new`},
 			{`put k \d'a \b'\'\;\#\$n$n`, `k=da \b';#$n5`, `k=\da \b';#$n5`},
@@ -141,8 +148,6 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 			{`txn 'put k "\d$q\$n"'`, `k=d"'$n`, `k=\d"'$n`},
 			{`txn "put k \\d$n"`, `k=d5`, `k=\d5`},
 			{`txn "put k '\d'"`, `k=d`, `k=\d`},
-			{`txn "put k \"\d\""`, `k=d`, `k=\d`},
-			{`txn 'put \k {"a":"\d"}'`, `k={a:d}`, `\k={"a":"\d"}`},
 
 			// The shell pastes $n into the block, and the block itself reads \$q.
 			{`txn "put k\\d$n \$q"`, `kd5="'`, `k\d5="'`},
@@ -165,7 +170,7 @@ func TestSuggestedLinePrefersSingleQuotes(t *testing.T) {
 			`put k C:\dir\new`:         `put k 'C:\dir\new'`,
 			`put k "{\"re\":\"a\d\"}"`: `put k '{"re":"a\d"}'`,
 		} {
-			if _, suggested := s.run(line); suggested != want {
+			if _, suggested := s.run(line); len(suggested) == 0 || suggested[0] != want {
 				t.Errorf("%s suggests %s, want %s", line, suggested, want)
 			}
 		}

@@ -37,17 +37,22 @@ func TestTyped(t *testing.T) {
 		return string(r.KV.Value)
 	}
 	for _, c := range []struct{ line, prompt, script, meant string }{
-		{`put k {"a":1}`, `{"a":1}`, `{a:1}`, `{"a":1}`},
+		{`put k {"a":1}`, `{"a":1}`, nothing, `{"a":1}`},
+		{`put k "{"a":1}"`, `{"a":1}`, nothing, `{"a":1}`},
 		{`put k ["a", "b"]`, `["a", "b"]`, nothing, `["a", "b"]`},
 		{`put k {"a": "it's; \"x\"\n # y"} -ttl 600`, `{"a": "it's; \"x\"\n # y"}`, nothing, `{"a": "it's; \"x\"\n # y"}`},
-		{`kv PUT -ttl 600 k [{"a":null}]`, `[{"a":null}]`, `[{a:null}]`, `[{"a":null}]`},
+		{`kv PUT -ttl 600 k [{"a":null}]`, `[{"a":null}]`, nothing, `[{"a":null}]`},
 		{`put k [1,2]`, `[1,2]`, `[1,2]`, `[1,2]`},
-		{`put k {"n":$n}`, `{n:5}`, `{n:5}`, `{"n":5}`},
+		{`put k {"n":$n}`, nothing, nothing, `{"n":5}`},
 		{`put k {"price":"$5"}`, `{"price":"$5"}`, nothing, `{"price":"$5"}`},
-		{`put k {'a':1}`, `{a:1}`, `{a:1}`, `{'a':1}`},
-		{`put k C:\Users\me`, `C:Usersme`, `C:Usersme`, `C:\Users\me`},
-		{`put k "C:\new dir"`, "C:\new dir", "C:\new dir", `C:\new dir`},
-		{`put k \\host\share`, `\hostshare`, `\hostshare`, `\\host\share`},
+		{`put k {'a':1}`, nothing, nothing, `{'a':1}`},
+		{`put k C:\Users\me`, nothing, nothing, `C:\Users\me`},
+		{`put k "C:\new dir"`, nothing, nothing, `C:\new dir`},
+		{`put k \\host\share`, nothing, nothing, `\\host\share`},
+		{`put k “Rome”`, nothing, nothing, `Rome`},
+		{`put k ‘New York’`, nothing, nothing, `New York`},
+		{"put\u00a0k 1", nothing, nothing, `1`},
+		{`put k 1 –prev`, nothing, nothing, `1`},
 		{`put k "a\tb"`, "a\tb", "a\tb", "a\tb"},
 		{`put k a\ b\\c`, `a b\c`, `a b\c`, `a b\c`},
 		{`put k '{"a":"\d"}'`, `{"a":"\d"}`, `{"a":"\d"}`, `{"a":"\d"}`},
@@ -61,10 +66,11 @@ func TestTyped(t *testing.T) {
 		{`put k a=1;b=2`, `a=1`, `a=1`, `a=1;b=2`},
 		{`put k a=1; b=2`, `a=1`, `a=1`, `a=1; b=2`},
 		{`put k @all`, `@all`, `@all`, `@all`},
-		{`txn 'put k {"by":"me"}'`, `{"by":"me"}`, `{by:me}`, `{"by":"me"}`},
-		{`txn 'put j ["x"]; put k {"by":"me"}' -y`, `{"by":"me"}`, `{by:me}`, `{"by":"me"}`},
-		{`set r = txn 'put k {"by":"me"}'`, `{"by":"me"}`, `{by:me}`, `{"by":"me"}`},
-		{`txn 'put k C:\me'`, `C:me`, `C:me`, `C:\me`},
+		{`txn 'put k {"by":"me"}'`, `{"by":"me"}`, nothing, `{"by":"me"}`},
+		{`txn 'put k {"by": "me"}'`, `{"by": "me"}`, nothing, `{"by": "me"}`},
+		{`txn 'put j ["x"]; put k {"by":"me"}' -y`, `{"by":"me"}`, nothing, `{"by":"me"}`},
+		{`set r = txn 'put k {"by":"me"}'`, `{"by":"me"}`, nothing, `{"by":"me"}`},
+		{`txn 'put k C:\me'`, nothing, nothing, `C:\me`},
 		{`txn; put k '{'; commit`, `{`, `{`, `{`},
 		{`txn put k 1; get k`, nothing, nothing, `1`},
 	} {
@@ -101,7 +107,7 @@ func TestTyped(t *testing.T) {
 	}
 }
 
-// TestCommandForKey: the name of a command in the place of a key is not written at a prompt, and a script is warned.
+// TestCommandForKey: the name of a command in the place of a key is not written.
 func TestCommandForKey(t *testing.T) {
 	t.Parallel()
 	s := transcript.Start(t, Commands, 1)
@@ -116,7 +122,10 @@ func TestCommandForKey(t *testing.T) {
 		{"expect explain get counter succeeds", true, false, "nothing was written"},
 		{"explain 'get' counter", true, true, ""},
 		{"explain put get counter", true, true, ""},
-		{"explain get counter", false, true, "warning: `get` is the name of the key"},
+		{"explain get counter", false, false, "nothing was written"},
+		{"explain -- get counter", false, true, ""},
+		{"backup restore f.kv", false, false, "To run restore, write\n  restore f.kv\n"},
+		{"backup verify f.kv", false, false, "If you mean the file, write\n  backup 'verify' f.kv\n"},
 	} {
 		said.Reset()
 		s.Env.Above = nil

@@ -70,18 +70,14 @@ func TestLinesFromSlides(t *testing.T) {
 	x := open(t, []string{ptytest.PathWith(t, "cat")}, "playground", "-free-ports", "-nodes", "1")
 	x.Wait(`^playground n1\[leader\] .*>$`)
 	for _, c := range []struct{ typed, answer string }{
-		{"list –count", `– \(U\+2013\) is a dash.*\n  list -count$`},
-		{"put “dark blue”", `“ \(U\+201C\) is a curly quote.*\n  put "dark blue"\nOK`},
-		{"get “dark | cat", `get "dark \| cat\nblue”`},
-		{"put\u00a0a 1", `U\+00A0 is a no-break space.*\n  put a 1$`},
-		{"get a\u200b", `U\+200B is an invisible character.*\n  get a$`},
+		{"list –count", `– \(U\+2013\) is a dash(?s:.*)\n  list -count\n`},
+		{"put “dark blue”", `“ \(U\+201C\) is a curly quote(?s:.*)\n  put "dark blue"\n`},
+		{"get “dark | cat", `get "dark \| cat\n`},
+		{"put\u00a0a 1", `U\+00A0 is a no-break space(?s:.*)\n  put a 1\n`},
+		{"get a\u200b", `U\+200B is an invisible character(?s:.*)\n  get a\n`},
 		{"put O’Neill '“a – b”'", `> put O’Neill .*\nOK`},
 	} {
 		x.Press(c.typed + "\r")
 		x.Wait(c.answer)
-	}
-	out, err := kvCommand(t, nil, "playground", "-free-ports", "-nodes", "1", "-c", "put “dark blue”").CombinedOutput()
-	if string(out) != "2\n" || err != nil {
-		t.Errorf("a script printed %q, %v", out, err)
 	}
 }

@@ -32,7 +32,11 @@ var loadCommand = &command.Command{
 		flags := defineLoad(f, 8)
 		f.BoolVar(&flags.stale, "stale", false, "allow stale reads")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			switch rate := command.First(args); rate {
+			rate := command.First(args)
+			if (rate == "" || rate == "stop") && command.Given(f, "clients", "keys", "mix", "stale") {
+				return nil, command.Misuse("the flags are for a new load, which needs a RATE, as in `load 500`")
+			}
+			switch rate {
 			case "":
 				return currentLoad(env).show()
 			case "stop":

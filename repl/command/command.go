@@ -63,7 +63,7 @@ type Command struct {
 	// InTransaction says what the command does while a transaction is being written line by line.
 	InTransaction TransactionRole
 	// Overwrites marks a command that sounds as if it ran another one, but writes the key or file that its first
-	// argument names. If that is the name of a command, as in `explain get counter`, the prompt refuses the line.
+	// argument names. If that is the name of a command, as in `explain get counter`, the shell refuses the line.
 	Overwrites bool
 	// Remark returns what a person should know about valid arguments before the command runs, "" for nothing; may be
 	// nil. named is the command whose name the arguments begin with, unless that is quoted; nil for none. instead is a

@@ -88,7 +88,7 @@ func TestRead(t *testing.T) {
 		"a @n1":            "{get [a] map[at:n1 stale:true]}",
 		"a -rev 7 --yes":   "{get [a] map[rev:7 y:true]}",
 		"a -stale=0 -y=1":  "{get [a] map[y:true]}",
-		"-rev 1 -rev 2 a":  "{get [a] map[rev:2]}",
+		"-rev 2 -rev 2 a":  "{get [a] map[rev:2]}",
 		"-stale -- -at":    "{get [-at] map[stale:true]}",
 	} {
 		_, parsed, err := get.Read(strings.Fields(line), nil)

@@ -90,7 +90,7 @@ func (c *Command) insteadOfFlag(name string, f *flag.FlagSet, line []string) str
 	case c.lacksText(f, line, len(own) > 0):
 		return "to pass it as text, put -- before it"
 	case len(own) == 0:
-		return "leave it out"
+		return c.Name + " has no flags"
 	case len(own) > mostInUsage:
 		return ""
 	}

@@ -8,6 +8,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/lang/expectation"
 	"kv/repl/syntax"
 )
 
@@ -158,7 +159,22 @@ func parseLine(words []syntax.Word, value func(name string) (string, error)) (an
 	if err != nil {
 		return nil, err
 	}
-	return run(context.Background(), nil, args)
+	line, err := run(context.Background(), nil, args)
+	if c, ok := line.(client.Compare); ok && err == nil {
+		err = checkOrder(c, words[len(words)-1])
+	}
+	return line, err
+}
+
+// checkOrder refuses a condition that orders a value against a number: as bytes, 10 is less than 5.
+func checkOrder(c client.Compare, operand syntax.Word) error {
+	isOrder := c.Field == client.FieldValue && c.Relation != client.Equal && c.Relation != client.NotEqual
+	if !isOrder || operand.Quoted || !expectation.IsNumber(string(c.Value)) {
+		return nil
+	}
+	return command.Misuse("values are compared as bytes, so 10 is less than 5. To compare numbers, read the key, "+
+		"decide, and write with the condition `if mod %s = REV`. To compare bytes, put %s in quotes",
+		syntax.Quote(c.Key), c.Value)
 }
 
 // listOp is the line `list` of a transaction.
@@ -174,8 +190,8 @@ func listLine(f *flag.FlagSet) command.Run {
 	f.BoolVar(&l.keysOnly, "keys", false, command.Hidden)
 	limit, reverse, rangeOf := f.Uint("limit", 0, command.Hidden), f.Bool("reverse", false, command.Hidden), rangeFlags(f)
 	return func(_ context.Context, _ *command.Env, args []string) (any, error) {
-		if l.countOnly && *limit > 0 {
-			return nil, command.Misuse("-count counts all keys of the range; leave out -limit")
+		if l.countOnly && command.Given(f, "limit", "reverse") {
+			return nil, command.Misuse(countsAll)
 		}
 		var options []client.ReadOption
 		add := func(set bool, option client.ReadOption) {

@@ -19,7 +19,7 @@ var deleteKeys = &command.Command{
 		var w write
 		w.define(f)
 		prefix := f.Bool("prefix", false, "delete all keys that begin with KEY")
-		yes := f.Bool("y", false, "do not ask before deleting several keys")
+		yes := f.Bool("y", false, "do not ask before deleting several keys; allow an empty prefix")
 		rangeOf := rangeFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if *prefix {
@@ -47,6 +47,9 @@ var deleteKeys = &command.Command{
 // deleteRange deletes the keys of a range. If there are several, it asks first.
 func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Range, yes bool) (any, error) {
 	if !yes {
+		if err := checkAsked(env, keys); err != nil {
+			return nil, err
+		}
 		found, err := countKeys(ctx, env, keys, read{})
 		if err != nil {
 			return nil, err

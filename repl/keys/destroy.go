@@ -23,7 +23,18 @@ const countWait = 2 * time.Second
 
 // confirmDelete reports whether to delete the n keys of a range.
 func confirmDelete(env *command.Env, keys client.Range, n uint64) bool {
+	if keys == client.Prefix("") && n > 0 {
+		return env.Confirm(fmt.Sprintf("The prefix is empty. Delete all keys (%d)?", n))
+	}
 	return n <= 1 || env.Confirm(fmt.Sprintf("Delete the %d keys %s?", n, which(keys)))
+}
+
+// checkAsked refuses to delete all keys if nobody can be asked, because an empty prefix may be an unset variable.
+func checkAsked(env *command.Env, keys client.Range) error {
+	if keys != client.Prefix("") || question.IsAsked(env) {
+		return nil
+	}
+	return command.Misuse("the prefix is empty, so this would delete all keys. If you mean that, add -y")
 }
 
 func which(keys client.Range) string {
@@ -39,7 +50,10 @@ func confirmTxn(ctx context.Context, env *command.Env, ops []client.Op) (bool, e
 		if op.Kind != client.KindDelete || op.Range == nil {
 			continue
 		}
-		err := question.NeedMajority(ctx, env)
+		err := checkAsked(env, *op.Range)
+		if err == nil {
+			err = question.NeedMajority(ctx, env)
+		}
 		if err != nil {
 			return false, err
 		}
@@ -108,7 +122,7 @@ func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r back
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
 	switch {
 	case p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env):
-		line := paste.Line("", []string{"delete", keys.From}, []string{"-prefix"})
+		line := paste.Line("", []string{"delete", keys.From}, []string{"-prefix", "-y"})
 		how = "To undo: `" + env.LineStart + line + "`." + undoesLaterWrites(keys.From)
 	case r.Revision >= p.Present.Revision+revisionJump:
 		how = "The cluster had no keys before."

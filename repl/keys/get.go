@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/session/observe"
 	"kv/repl/print"
 )
 
@@ -50,6 +51,9 @@ func newGet(f *flag.FlagSet) command.Run {
 	all := f.Bool("all", false, "read the key from each member's own state")
 	raw := f.Bool("raw", false, "print only the value, without a newline")
 	return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		if *raw && command.Given(f, "o") && observe.PrintsJSON(ctx) {
+			return nil, command.Misuse("give -raw or -o, not both")
+		}
 		if *all {
 			if r.at != "" || *raw {
 				return nil, command.Misuse("-all does not work with -at or -raw")

@@ -147,7 +147,7 @@ func TestList(t *testing.T) {
 		"list": want, "list -reverse": reversed, "list k -stale": want, "list -reverse -limit 1001": reversed[:1001],
 		"list k1 -reverse": reversed[500:1500], "list -limit 2500": want,
 	} {
-		must(t, s, "delete '' -prefix")
+		must(t, s, "delete '' -prefix -y")
 		fill(t, c, keys)
 		answer, err := s.Ask(t.Context(), line)
 		if err != nil {
@@ -264,7 +264,7 @@ func testConfirm(t *testing.T) {
 	for _, c := range []struct{ line, question string }{
 		{"delete a/ -prefix", "Delete the 2 keys that begin with a/?"},
 		{"delete b -prefix", ""}, // one key
-		{"put b 1; delete '' -prefix", "Delete the 3 keys that begin with ''?"},
+		{"put b 1; delete '' -prefix", "The prefix is empty. Delete all keys (3)?"},
 		{"compact 4", "Discard the history before revision 4?"},
 		{"restore " + file, "1 key to put, 1 to delete, 1 unchanged, 0 skipped because of a lease. Restore?"},
 		{"restore " + file + " -dry-run", ""},
@@ -276,6 +276,7 @@ func testConfirm(t *testing.T) {
 		asked := ""
 		s.Env.Confirm = func(question string) bool { asked = question; return false }
 		before := must(t, s, "list -o json")
+		s.Env.Typed = strings.Contains(c.line, "''") // only a person is asked about all keys
 		text := must(t, s, c.line)
 		if !strings.HasSuffix(asked, c.question) || (asked == "") != (c.question == "") {
 			t.Errorf("%s asks %q", c.line, asked)

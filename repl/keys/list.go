@@ -38,6 +38,10 @@ var list = &command.Command{
 			switch {
 			case err != nil:
 				return nil, err
+			case *onlyCount && command.Given(f, "limit", "sort", "reverse"):
+				return nil, command.Misuse(countsAll)
+			case *all && r.at != "":
+				return nil, command.Misuse("give -at or @all, not both")
 			case *all && *onlyCount:
 				return countEach(ctx, env, keys, r)
 			case *all:
@@ -55,6 +59,8 @@ var list = &command.Command{
 	},
 	InTransaction: command.JoinsTransaction,
 }
+
+const countsAll = "-count counts all keys, so it does not work with -limit, -sort or -reverse"
 
 var orders = map[string]client.SortBy{
 	"key": client.SortByKey, "value": client.SortByValue, "version": client.SortByVersion,

@@ -37,11 +37,14 @@ var put = &command.Command{
 		f.BoolVar(&w.keepValue, "keep-value", false, "keep the value, and change only the lease")
 		absent := f.Bool("if-absent", false, "write only if the key does not exist")
 		file := f.String("file", "", "read the value from `FILE`, byte for byte")
-		f.BoolFunc("", "read the value from standard input; for a dash, write -- -", func(string) error {
-			*file = "-"
-			return nil
-		})
+		fromInput := f.Bool("", false, "read the value from standard input; for a dash, write -- -")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if *fromInput {
+				if *file != "" {
+					return nil, command.Misuse("give one value: VALUE, - or -file")
+				}
+				*file = "-"
+			}
 			if *absent {
 				if w.revision != nil {
 					return nil, command.Misuse("give one condition, -if-rev or -if-absent")

@@ -29,9 +29,6 @@ var tree = &command.Command{
 		command.Value(f, &depth, "depth", "show `N` levels, or all if 0 (default 1)", command.Uint)
 		separator := f.String("separator", keyspace.Separator, "end the name of a folder with `TEXT` (default /)")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if *separator == "" {
-				return nil, command.Misuse("-separator is empty; `list` shows keys without folders")
-			}
 			t := treeOptions{prefix: command.First(args), separator: *separator, depth: math.MaxInt32, limit: limit(env)}
 			if depth > 0 {
 				t.depth = int(min(depth, math.MaxInt32))

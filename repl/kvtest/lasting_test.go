@@ -46,3 +46,10 @@ func TestVariablesLast(t *testing.T) {
 		t.Errorf("a variable is back after unset:\n%s", all)
 	}
 }
+
+func TestAnswerStaysAnAnswer(t *testing.T) {
+	t.Parallel()
+	cluster := kvtest.StartWith(t, playground.Config{Nodes: 1})
+	cluster.Run("put b 1; put src 'x; delete b'; put flag -- -prev; set v = get src; set f = get flag")
+	cluster.Run(`expect txn "put a $v" fails with usage; expect put a 1 $f fails with usage; expect get b == 1`)
+}

@@ -15,11 +15,17 @@ import (
 // under the key src. Then `set v = get src; put dst $v` must not read that file. So the session remembers which
 // variables begin with an answer. A dash that the author or the caller of a script has typed works as usual.
 
+// origin is what the value of a variable, or an argument of a script, has from the answer of a command.
+type origin struct {
+	begins bool // it may begin with an answer
+	unsafe bool // it has an answer that is not one plain word; see code.go
+}
+
 // hasTypedDash reports whether a word begins with a dash that does not come from an answer.
 func (s *Session) hasTypedDash(w syntax.Word) bool {
 	text, _ := w.Expand(func(name string) (string, error) { // after an error, there is no text
 		value, err := s.Value(name)
-		if value != "" && s.isAnswer(name) {
+		if value != "" && s.originOf(name).begins {
 			value = "x" // any text without a dash
 		}
 		return value, err
@@ -27,20 +33,23 @@ func (s *Session) hasTypedDash(w syntax.Word) bool {
 	return strings.HasPrefix(text, "-")
 }
 
-// isAnswer reports whether a variable, or an argument of the script, may begin with an answer.
-func (s *Session) isAnswer(name string) bool {
+// originOf returns the origin of a variable, or of an argument of the script.
+func (s *Session) originOf(name string) origin {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n, err := strconv.Atoi(name); err == nil && s.script != nil {
-		return s.script.answered[n]
+		return s.script.origins[n]
 	}
-	return s.answered[name]
+	return s.variables[name].origin
 }
 
-// copiesAnswer reports whether the VALUE of `set` may begin with an answer, or with the output of a program.
-func (s *Session) copiesAnswer(value string) bool {
-	st, err := single(value)
-	return err != nil || !s.hasTypedDash(st.Words[0]) || slices.ContainsFunc(st.Words, isOperator)
+// originOfSet returns the origin of a value that `set` has made of the text after NAME.
+func (s *Session) originOfSet(text, value string) origin {
+	st, err := single(text)
+	if err != nil || strings.HasPrefix(text, "=") || slices.ContainsFunc(st.Words, isOperator) {
+		return origin{begins: true, unsafe: !isPlainWord(value)} // an answer, or the output of a program
+	}
+	return origin{begins: !s.hasTypedDash(st.Words[0]), unsafe: slices.ContainsFunc(st.Words, s.hasUnsafeAnswer)}
 }
 
 func isOperator(w syntax.Word) bool { return w.Operator }
@@ -48,17 +57,17 @@ func isOperator(w syntax.Word) bool { return w.Operator }
 // wordsKey is the key of a context's value: the words after the name of the command that runs.
 type wordsKey struct{}
 
-// answersAmong reports which of the last arguments of the running command may be answers, by their numbers from 1.
-func (s *Session) answersAmong(ctx context.Context, args []string) map[int]bool {
+// originsOf returns the origins of the last arguments of the running command, by their numbers from 1.
+func (s *Session) originsOf(ctx context.Context, args []string) map[int]origin {
 	words, _ := ctx.Value(wordsKey{}).([]syntax.Word)
-	answered, n := make(map[int]bool), len(args)
+	origins, n := make(map[int]origin), len(args)
 	for _, w := range slices.Backward(words) { // flags may stand between the arguments
 		if text, _ := w.Expand(s.Value); n > 0 && text == args[n-1] {
-			answered[n] = !s.hasTypedDash(w)
+			origins[n] = origin{begins: !s.hasTypedDash(w), unsafe: s.hasUnsafeAnswer(w)}
 			n--
 		}
 	}
-	return answered
+	return origins
 }
 
 // expandFor puts in the variables of the words after the name of a command. It refuses an answer that would act as a

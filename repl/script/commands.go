@@ -152,7 +152,7 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.assign(args[0], value, isCommand || s.copiesAnswer(args[1]))
+	return nil, s.Assign(args[0], Variable{value, s.originOfSet(args[1], value)})
 }
 
 func (s *Session) runExpect(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -185,6 +185,9 @@ func (asExpected) Text() string { return color.GreenString("as expected") }
 func (s *Session) every(f *flag.FlagSet) command.Run {
 	n := f.Int("n", 0, "stop after `N` times")
 	return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
+		if *n < 1 && command.Given(f, "n") {
+			return nil, command.Misuse("-n must be at least 1")
+		}
 		pause, err := command.Seconds(args[0])
 		if err != nil {
 			return nil, command.Misuse("%q: %v", args[0], err)
@@ -222,7 +225,7 @@ func (s *Session) source(ctx context.Context, env *command.Env, args []string) (
 		return nil, err
 	}
 	defer file.Close()
-	sourced := &script{name: name, args: args[1:], outer: s.script, answered: s.answersAmong(ctx, args[1:])}
+	sourced := &script{name: name, args: args[1:], outer: s.script, origins: s.originsOf(ctx, args[1:])}
 	if code, exit := s.play(ctx, file, sourced); exit || code != print.ExitOK {
 		return nil, &command.ScriptError{ExitCode: code, Exit: exit}
 	}

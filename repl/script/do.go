@@ -168,15 +168,10 @@ func (s *Session) execute(
 		parse = s.collect
 	}
 	c, err := parse(env, st)
-	format := cmp.Or(c.format, s.Err.Format)
-	if c.parsed != nil { // `kv repl` has its own -o
-		format = cmp.Or(print.Format(c.parsed.Flags["o"]), format)
-	}
 	line := advice.Line{
 		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
 		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
 		Typed: s.typed(), Single: s.Single, NoNode: s.Connection().NoNode,
-		JSON: format == print.JSON || format == print.JSONLines,
 	}
 	return c, line.Run(err, func() error { return run(c) })
 }

@@ -2,14 +2,18 @@ package script
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/lang/expectation"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 // While an expectation is not met, it is tried again after a tenth of the time that has passed, within these bounds.
@@ -85,10 +89,12 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *expectation.Ex
 			return context.Cause(ctx)
 		}
 		if e.Met(found, want, err) {
-			s.warnOfTypo(env, want, err)
 			return nil
 		}
-		if print.HasName(err, "usage") && !e.Fails() { // it will not get better
+		if expectation.IsInvalid(err) || (print.HasName(err, "usage") && !e.Fails()) { // it will not get better
+			if e.Fails() {
+				err = kverr.Advise(err, "The command is not valid. If you expect that, write `fails with usage`.")
+			}
 			return err
 		}
 		waited := time.Since(began)
@@ -102,14 +108,16 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *expectation.Ex
 	}
 }
 
-// warnOfTypo warns if an expectation in a file holds only because its command is not valid.
-func (s *Session) warnOfTypo(env *command.Env, want string, err error) {
-	if err == nil || want != "" || s.script == nil || s.script.name == "" || !print.HasName(err, "usage") {
-		return
+// flagsFirst moves the flags of Global, such as -addr, from behind the operator of `kv expect` to its front.
+func (s *Session) flagsFirst(st syntax.Statement) syntax.Statement {
+	from := expectation.AfterOperator(st.Words)
+	if !s.Single || s.Global == nil || !st.Words[0].Keyword("expect") || from == len(st.Words) {
+		return st
 	}
-	env.Note("%swarning: the command fails only because it is not valid (%s). "+
-		"If that is meant, write `fails with usage`.",
-		s.script.place(int(s.script.line.Load())), print.Describe(err).Error)
+	f, words := new(flag.FlagSet), syntax.Texts(st.Words)
+	s.flags(new(call))(f)
+	flags, rest := command.SplitFlags(f, words[from:])
+	return replaceStart(st, len(st.Text), Quote(slices.Concat(words[:1], flags, words[1:from], rest)))
 }
 
 // unmet is the error for an answer that was not the expected one. member is who gave it, or "".

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/fatih/color"
 
@@ -31,7 +30,7 @@ type script struct {
 	outer *script      // the one that sources it
 	line  atomic.Int64 // the one that runs
 
-	answered map[int]bool // the numbers of the arguments that may begin with an answer; see answers.go
+	origins map[int]origin // of the arguments, by their numbers
 }
 
 func (sc *script) arguments() []string {
@@ -74,13 +73,12 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 	lines := bufio.NewScanner(textfile.NewReader(r))
 	lines.Buffer(nil, longest)
 	var lexer syntax.Lexer
-	warned := false
 	for number := 1; lexer.Err() == nil && scan(ctx, lines) && lines.Err() == nil; number++ {
 		line := lines.Text()
 		of.line.Store(int64(number))
-		if warning := suspicious(line, lexer.Open()); warning != "" && !warned {
-			warned = true
-			_ = s.Err.Line(of.place(number) + "warning: " + warning) // standard error is the last place to report it
+		if hidesLine(line) && !lexer.Open() {
+			const text = "a carriage return does not end this line; save the script with one kind of line end"
+			return cmp.Or(first, s.conclude(&syntax.Error{Text: text}, number, "")), false
 		}
 		if s.Echo && of.outer == nil {
 			s.echo(line)
@@ -107,20 +105,10 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 	return first, false
 }
 
-// suspicious says why a line may not mean what its author saw, or returns "". continued is true if the line
-// continues a command.
-func suspicious(line string, continued bool) string {
-	comment := !continued && strings.HasPrefix(strings.TrimSpace(line), "#")
-	unquoted := !continued && !strings.ContainsAny(line, `'"`)
-	switch {
-	case !comment && !utf8.ValidString(line):
-		return "the line is not UTF-8, so its bytes are used as they are; save the script as UTF-8"
-	case strings.Contains(strings.TrimSpace(line), "\r") && (comment || unquoted):
-		return "a carriage return does not end this line; save the script with one kind of line end"
-	case strings.Contains(line, "\u00a0") && !comment && unquoted:
-		return "a no-break space does not separate words; replace it with a space, or put it in quotes"
-	}
-	return ""
+// hidesLine reports whether a carriage return stands in a comment or between words. An editor shows two lines then.
+func hidesLine(line string) bool {
+	before, _, found := strings.Cut(strings.TrimSpace(line), "\r")
+	return found && (strings.HasPrefix(before, "#") || !strings.ContainsAny(before, `'"`))
 }
 
 // scan reads the next line. It does not wait for one after ctx has ended.

@@ -16,10 +16,9 @@ func TestSavedScripts(t *testing.T) {
 	}{
 		"# it's a test\recho a\recho 'b\rc'\r":      {out: "a\nb\nc\n"},
 		"\xff\xfee\x00c\x00h\x00o\x00 \x00\xfc\x00": {out: "ü\n"},
-		"echo a\u00a0b":                               {out: "a\u00a0b\n", errs: "a.kv:1: warning: a no-break space"},
 		"echo 'a\rb'\n":                               {out: "a\rb\n"},
-		"# Z\xfcrich\necho Z\xfcrich\necho \xe9":      {out: "Z\xfcrich\n\xe9\n", errs: "a.kv:2: warning: the line is not UTF-8"},
-		"echo a\n# test\recho b\n":                    {out: "a\n", errs: "a.kv:2: warning: a carriage return"},
+		"# Z\xfcrich\necho a\necho 'Z\xfcrich'":       {2, "a\n", "a.kv:3: error: the text is not UTF-8"},
+		"echo a\n# test\recho b\n":                    {2, "a\n", "a.kv:2: error: a carriage return"},
 		"\xff\xfee\x00c\x00h\x00o\x00 \x00a\x00b":     {code: print.ExitFailed, errs: "a.kv: error: the file is not text"},
 		"\xff\xfe\x00\x00e\x00\x00\x00\n\x00\x00\x00": {code: print.ExitFailed, errs: "UTF-32; save it as UTF-8"},
 	} {

@@ -85,7 +85,7 @@ func (s *Session) collects(st syntax.Statement) bool {
 	return err == nil && takesBlock(c)
 }
 
-// collect applies such a statement. It returns a call that only answers.
+// collect reads such a statement. It returns a call that stores the transaction, and answers.
 func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) {
 	next, answer := &block{command: st.Text}, any(nil)
 	if open := s.block.Load(); open != nil {
@@ -97,8 +97,21 @@ func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) 
 		env.Note("The transaction is open. Type its lines: if, put, get, delete, list, else. " +
 			"Then `commit` sends them, and `abort` discards them.")
 	}
-	s.block.Store(next)
-	return &call{Command: new(command.Command), run: func(context.Context, *command.Env, []string) (any, error) { return answer, nil }}, nil
+	store := func(context.Context, *command.Env, []string) (any, error) {
+		s.block.Store(next)
+		return answer, nil
+	}
+	return &call{Command: new(command.Command), run: store}, nil
+}
+
+// lineOf returns a line of a transaction from its words, and from how they were written. A quoted word after a
+// relation keeps its quotes, which make it text instead of a number.
+func lineOf(words []string, written []syntax.Word) string {
+	last := len(words) - 1
+	if words[0] == "if" && written[last].Quoted && syntax.Quote(words[last]) == words[last] {
+		return Quote(words[:last]) + " '" + words[last] + "'"
+	}
+	return Quote(words)
 }
 
 // editBlock returns a transaction as it is after a statement, nil after `abort`, and the answer to the statement.
@@ -114,7 +127,7 @@ func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer
 	exists := number > 0 && number <= uint64(len(b.lines))
 	switch name := words[0]; {
 	case roleOf(s.table, name) == command.JoinsTransaction:
-		b.lines, err = append(b.lines, Quote(words)), s.checkLine(written)
+		b.lines, err = append(b.lines, lineOf(words, written)), s.checkLine(written)
 	case name == "abort":
 		return nil, nil, nil
 	case name == "show":
@@ -126,7 +139,7 @@ func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer
 	case name == "drop" && exists && len(words) == 2:
 		b.lines = slices.Delete(b.lines, int(number-1), int(number))
 	case name == "edit" && exists && len(words) > 2:
-		b.lines[number-1], err = Quote(words[2:]), s.checkLine(written[2:])
+		b.lines[number-1], err = lineOf(words[2:], written[2:]), s.checkLine(written[2:])
 	case name == "drop" || name == "edit":
 		err = command.Misuse("write `drop N` or `edit N LINE`, with a number that `show` prints")
 	default:

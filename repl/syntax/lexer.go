@@ -18,8 +18,9 @@ type Lexer struct {
 	inWord  bool   // another word has begun, though it may be empty, as in ''
 	word    Word
 	buffer  []byte // word.Text so far
-	quote   byte   // the quote that is open: ' or ", 0 for none
-	quoteAt int    // where it stands in text
+	doubts  doubts
+	quote   byte // the quote that is open: ' or ", 0 for none
+	quoteAt int  // where it stands in text
 	err     *Error
 }
 
@@ -97,7 +98,9 @@ func (l *Lexer) next(rest []byte) int {
 		return 1
 	case '\'', '"':
 		l.begin()
-		l.quote, l.quoteAt = c, l.at
+		l.quote, l.quoteAt, l.word.Quoted = c, l.at, true
+		l.doubts.quotes = l.doubts.quotes || l.doubts.brackets > 0
+		l.doubts.bare = append(l.doubts.bare, 'x')
 		return 1
 	case '\\':
 		if len(rest) == 1 {
@@ -105,6 +108,9 @@ func (l *Lexer) next(rest []byte) int {
 		}
 		if rest[1] != '\n' {
 			l.begin()
+			if !needsBackslash(rest[1], l.at == l.word.At) {
+				l.loseBackslash()
+			}
 			l.buffer = append(l.buffer, rest[1])
 		}
 		return 2
@@ -124,8 +130,14 @@ func (l *Lexer) add(rest []byte, ends string) int {
 		n = len(rest)
 	}
 	l.buffer = append(l.buffer, rest[:n]...)
+	if l.quote == 0 {
+		l.doubts.addBare(rest[:n])
+	}
 	return n
 }
+
+// loseBackslash notes that the backslash which is being read escapes nothing.
+func (l *Lexer) loseBackslash() { l.doubts.backslashes = append(l.doubts.backslashes, l.at-l.word.At) }
 
 var escapes = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', '0': 0}
 
@@ -145,10 +157,16 @@ func (l *Lexer) escape(rest []byte) int {
 		}
 		l.buffer = append(l.buffer, byte(c))
 		return 4
+	case strings.IndexByte(`"\$`, rest[1]) >= 0:
+		l.buffer = append(l.buffer, rest[1])
 	case rest[1] != '\n':
 		c, ok := escapes[rest[1]]
 		if !ok {
 			c = rest[1]
+		}
+		l.doubts.isPath = l.doubts.isPath || (l.at == l.word.At+len(`"C:`) && isDrive(string(l.buffer)))
+		if !ok || l.doubts.isPath {
+			l.loseBackslash()
 		}
 		l.buffer = append(l.buffer, c)
 	}
@@ -177,6 +195,7 @@ func (l *Lexer) variable(rest []byte) int {
 		end++
 	}
 	l.begin()
+	l.doubts.bare = append(l.doubts.bare, 'x')
 	l.word.variables = append(l.word.variables, variable{string(name[:n]), len(l.buffer), len(l.buffer) + end})
 	l.buffer = append(l.buffer, rest[:end]...)
 	return end
@@ -186,6 +205,7 @@ func (l *Lexer) variable(rest []byte) int {
 func (l *Lexer) begin() {
 	if !l.inWord {
 		l.inWord, l.word, l.buffer = true, Word{At: l.at}, l.buffer[:0]
+		l.doubts = doubts{bare: l.doubts.bare[:0]}
 	}
 }
 
@@ -194,9 +214,10 @@ func (l *Lexer) endWord() {
 		return
 	}
 	written := l.text[l.word.At:l.at]
-	l.word.Text = string(l.buffer)
+	l.word.Text, l.word.Size = string(l.buffer), len(written)
 	l.word.Literal = len(l.word.variables) > 0 || string(written) != l.word.Text
 	l.word.Operator = operator(written[0])
+	l.word.Loss = l.doubts.loss(string(written), l.words)
 	l.piped = l.piped || written[0] == '|'
 	l.words, l.end, l.inWord, l.buffer = append(l.words, l.word), l.at, false, l.buffer[:0]
 }
@@ -219,6 +240,9 @@ func (l *Lexer) endStatement(done []Statement) []Statement {
 func (l *Lexer) Open() bool {
 	return l.err == nil && (l.quote != 0 || l.rest() == `\` || bytes.HasSuffix(l.text[:l.at], []byte("\\\n")))
 }
+
+// OpenQuote returns the quote inside of which the text ends: ' or ", or 0 for none.
+func (l *Lexer) OpenQuote() byte { return l.quote }
 
 // Begun returns the words of the statement that has no end yet, and the text of the unfinished word at the end, "" if
 // there is none.
@@ -249,6 +273,9 @@ func (l *Lexer) Tail(word string) (string, bool) {
 		return tail + "' ", !strings.Contains(tail, "'")
 	case l.quote == '"':
 		return escapeDouble.Replace(tail) + `" `, true
+	}
+	if FindLookalike(word) != "" {
+		return `"` + escapeDouble.Replace(tail) + `" `, true
 	}
 	inWord := l.inWord || variable
 	var b strings.Builder

@@ -11,20 +11,31 @@ import (
 func Quote(word string) string {
 	printable := Printable(word)
 	switch {
-	case printable && word != "" && !strings.ContainsAny(word, special) && !operator(word[0]):
+	case printable && isBare(word):
 		return word
 	case printable && !strings.Contains(word, "'"):
 		return "'" + word + "'"
 	}
-	return `"` + Escape(escapeDouble.Replace(word), func(hidden string) string {
-		switch hidden {
-		case "\n":
+	return `"` + inDoubleQuotes(word) + `"`
+}
+
+// inDoubleQuotes returns what stands for a text between double quotes.
+func inDoubleQuotes(word string) string {
+	return Escape(escapeDouble.Replace(word), func(hidden string) string {
+		switch {
+		case isDrive(word[:min(2, len(word))]): // "C:\new" looks like a path
+		case hidden == "\n":
 			return `\n`
-		case "\t":
+		case hidden == "\t":
 			return `\t`
 		}
 		return Hex(hidden)
-	}) + `"`
+	})
+}
+
+// isBare reports whether a printable word needs no quotes.
+func isBare(word string) bool {
+	return word != "" && !strings.ContainsAny(word, special) && !operator(word[0]) && FindLookalike(word) == ""
 }
 
 // special are the characters that mean something outside quotes.
@@ -89,4 +100,18 @@ func Hex(text string) string {
 		b.WriteByte(digits[c&15])
 	}
 	return b.String()
+}
+
+// Requoted returns a way to write the word without a Loss, with the same text and the same variables.
+func (w Word) Requoted() string {
+	if len(w.variables) == 0 {
+		return Quote(w.Text)
+	}
+	var b strings.Builder
+	end := 0
+	for _, v := range w.variables {
+		b.WriteString(inDoubleQuotes(w.Text[end:v.from]) + "${" + v.name + "}")
+		end = v.to
+	}
+	return `"` + b.String() + inDoubleQuotes(w.Text[end:]) + `"`
 }

@@ -23,11 +23,15 @@ type Word struct {
 	Text string
 	// Literal: a part of the word is quoted or a variable, so that it is never a keyword.
 	Literal bool
+	// Quoted: a part of the word is in quotes.
+	Quoted bool
+	// Loss says what the word loses, if its author has hardly meant that.
+	Loss Loss
 	// Operator: the word begins with an unquoted `|` or `>`. The command decides whether that means
 	// something.
 	Operator bool
-	// At is where the word begins in Statement.Text.
-	At int
+	// At is where the word begins in Statement.Text, and Size is how many bytes it has there.
+	At, Size int
 
 	variables []variable
 }
@@ -56,15 +60,15 @@ func (e *Error) Error() string {
 //
 //	a b; c      `;` and newline end a statement, blanks end a word
 //	'..'        every byte stands for itself
-//	".."        \n \t \r \0 \\ \" \xNN are escapes, any other \c is c
-//	\c          is c; a backslash before a newline removes both
+//	".."        \n \t \r \0 \\ \" \$ \xNN are escapes; any other \c is c, and a Loss
+//	\c          is c, and a Loss if c needs no backslash; a backslash before a newline removes both
 //	# ..        at the start of a word: a comment up to the newline
 //	$name       a variable, outside quotes and inside ".."; also ${name}, $? and
 //	            $1; any other $ stands for itself
 //	> |         at the start of a word: may be an operator
 //
 // Quotes may contain newlines, and may join what stands beside them to one word. All other bytes stand
-// for themselves, whether or not they are UTF-8. The error is an *Error; the statements before it are
+// for themselves. The error is an *Error; the statements before it are
 // returned.
 func Parse(text string) ([]Statement, error) {
 	var l Lexer

@@ -138,6 +138,9 @@ func FuzzParse(f *testing.F) {
 				if err != nil || len(again) != 1 || len(again[0].Words) != 1 || !isText(again[0].Words[0], w.Text) {
 					t.Fatalf("Quote(%q) = %s reads as %v, %v", w.Text, Quote(w.Text), again, err)
 				}
+				if lossOf(t, Quote(w.Text)) != 0 || lossOf(t, w.Requoted()) != 0 {
+					t.Fatalf("%s or %s has a loss", Quote(w.Text), w.Requoted())
+				}
 			}
 		}
 	})

@@ -142,7 +142,7 @@ function paste(event) {
   const hex = (/** @type {string} */ c) => c.charCodeAt(0).toString(16).padStart(2, '0')
   const escaped = text
     .replace(/["\\$]/g, '\\$&')
-    .replaceAll('\n', '\\n')
+    .replace(/(?<!^[a-z]:)\n/gi, '\\n') // "C:\n" would look like a path
     .replace(/[^ -\uffff]/g, c => `\\x${hex(c)}`)
   line.setRangeText(`"${escaped}"`, from, to, 'end')
 }

@@ -3,6 +3,7 @@
 package advice
 
 import (
+	"cmp"
 	"flag"
 	"slices"
 
@@ -32,8 +33,6 @@ type Line struct {
 	Place string
 	// Typed: a person has typed the line at a prompt. Single: the line is the arguments of kv.
 	Typed, Single bool
-	// JSON: errors are printed as JSON, so a program may read standard error.
-	JSON bool
 	// NoNode is that of the session's script.Connection.
 	NoNode func() string
 
@@ -52,18 +51,14 @@ type Origin struct {
 
 // Run is the one step of advice. It calls run, unless the line could not be parsed or is refused:
 //
-//  1. It warns of words that lose characters (quoting.go), and of lookalikes of the syntax (lookalikes.go).
-//     It also warns of flags that have no effect (mistaken.go).
-//  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
+//  1. It refuses words that would lose characters, and lookalikes of the syntax (quoting.go).
+//  2. It refuses a line that is valid but probably a mistake, and remarks on other valid lines (mistaken.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
 //  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
 //  5. It tells a person in plain words that two clusters have met (twoclusters.go).
 func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.warnOfVariables()
-		l.warnOfLoss()
-		l.warnOfLookalikes()
-		l.warnOfUnusedFlags()
 	}
 	if l.Single && l.Origin != nil { // all further advice keeps the cluster, because it never sees these flags
 		var own []string
@@ -72,9 +67,12 @@ func (l *Line) Run(unparsed error, run func() error) error {
 		l.Statement, l.Origin = rest[0], &Origin{Source: rest[0].Text}
 		l.Env.LineStart = command.KVLine(l.shared...) + " "
 	}
-	err := unparsed
+	err := l.checkLoss(unparsed)
 	if err == nil {
-		err = l.checkOverwrite()
+		err = cmp.Or(l.checkOverwrite(), l.checkStars())
+	}
+	if l.Single && l.Origin != nil {
+		err = l.doubtArguments(err)
 	}
 	if err == nil {
 		if l.Origin != nil {

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"runtime"
@@ -28,44 +29,126 @@ func (l *Line) named() (*command.Command, int) {
 	return other, i
 }
 
-// checkOverwrite implements command.Command.Overwrites. A script keeps its meaning, and gets a warning.
+// isAfterDashes reports whether -- stands before a word, which says that the word is meant as it is.
+func (l *Line) isAfterDashes(i int) bool { return slices.Contains(syntax.Texts(l.Words[:i]), "--") }
+
+// literally returns the line with its flags first, then --, and then its arguments.
+func (l *Line) literally() string {
+	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))
+	words := slices.Concat(strings.Fields(l.Command.Name), flags, []string{"--"}, l.Args)
+	for i, word := range words {
+		words[i] = syntax.Quote(word)
+	}
+	return strings.Join(words, " ")
+}
+
+// verbAndFile matches two arguments such as `verify all.kv`.
+var verbAndFile = regexp.MustCompile(`^[a-z]+ \S*[^/]\.(kv|json|env|ya?ml|csv)$`)
+
+// checkOverwrite implements command.Command.Overwrites.
 func (l *Line) checkOverwrite() error {
 	if !l.Command.Overwrites || len(l.Args) != 2 {
 		return nil
 	}
 	other, i := l.named()
-	if other == nil || other.Args == "" {
+	first := signature.Parse(l.Command.Args)[0].Name
+	isCommand := other != nil && other.Args != ""
+	isVerb := first == signature.File && verbAndFile.MatchString(l.Args[0]+" "+l.Args[1])
+	if i == 0 || l.isAfterDashes(i) || (!isCommand && !isVerb) {
 		return nil
 	}
-	first := signature.Parse(l.Command.Args)[0].Name
 	if here := l.expects(l.Statement, i); here != "" && here != first { // another form, in which a word comes before it
 		return nil
 	}
-	name, what := l.Args[0], strings.ToLower(first)
-	text := "`" + name + "` is the name of the " + what + " to write here, not a command."
+	name, what, at := l.Args[0], strings.ToLower(first), spanOf(l.Statement, i)
+	text := "`" + name + "` is the name of the " + what + " to write here, not a command, so nothing was written."
+	switch {
+	case isCommand && signature.Parse(other.Args)[0].Name == signature.File:
+		text += " To run " + other.Name + ", write" + l.suggest(other.Name+l.Text[at.to:]) + "\n"
+	case isVerb:
+		text += " See `help " + l.Command.Name + "`. "
+	default:
+		text += " "
+	}
 	if l.Command.Remark != nil {
 		if more, _ := l.Command.Remark(l.Env, l.Args, other); more != "" {
-			text += " " + more
+			text += more + " "
 		}
 	}
-	if l.Single { // the shell of the system has removed any quotes
-		if !l.Env.Confirm(text + " Continue?") {
-			return errors.New("nothing was written")
-		}
-		l.Env.Note("warning: %s", text)
+	line := l.Text[:at.from] + "'" + name + "'" + l.Text[at.to:]
+	if l.Single { // the shell of the system removes quotes
+		line = l.literally()
+	}
+	return refusal(text + "If you mean the " + what + ", write" + l.suggest(line))
+}
+
+// checkStars refuses a prefix that ends with a star, which is no wildcard there. It also refuses such a key in a
+// command that could write all keys with a prefix.
+func (l *Line) checkStars() error {
+	line, ok := l.withoutStars()
+	getsKey := strings.HasPrefix(l.Command.Args, signature.Key) && !l.Command.Writes
+	if !ok || (getsKey && !command.Given(l.Flags, "prefix")) {
 		return nil
 	}
-	at := spanOf(l.Statement, i)
-	text += " If you mean the " + what + ", write" + suggestion(l.Text[:at.from]+"'"+name+"'"+l.Text[at.to:])
-	if l.Typed {
-		return errors.New(strings.Replace(text, ".", ", so nothing was written.", 1))
+	return refusal(starIsText + l.suggest(line) +
+		"\nIf the * belongs to the key, write -- before it, or = between a flag and its value.")
+}
+
+const starIsText = "* is an ordinary character here, not a wildcard. For all keys with this prefix, write"
+
+// withoutStars returns the line for all keys with a prefix, if a key or a prefix ends with a star.
+func (l *Line) withoutStars() (line string, ok bool) {
+	st := l.Statement
+	line = st.Text
+	for i := min(arguments(st), mostWords) - 1; i > 0 && !l.Command.Wraps(); i-- { // backwards, so that spans hold
+		w := st.Words[i]
+		prefix := strings.TrimRight(w.Text, "*")
+		if prefix == w.Text || strings.ContainsAny(prefix, "*?") || hasVariables(w) || l.isAfterDashes(i) {
+			continue
+		}
+		at, word := spanOf(st, i), syntax.Quote(prefix)
+		switch name := l.expects(st, i); {
+		case name == signature.Key && l.Flags != nil && l.Flags.Lookup("prefix") != nil:
+			if !command.Given(l.Flags, "prefix") {
+				word += " -prefix"
+			}
+		case name != signature.Prefix:
+			continue
+		}
+		line, ok = line[:at.from]+word+line[at.to:], true
 	}
-	l.Env.Note("%swarning: %s", l.Place, text)
-	return nil
+	return line, ok
 }
 
 // unquotedJSON matches what the shell of the operating system makes of {"a":1}.
 var unquotedJSON = regexp.MustCompile(`^\[?\{\w+:[^"]*\}\]?$`)
+
+// doubtArguments is checkLoss for the arguments of kv. Another shell has removed their quotes, so they may well be
+// meant as they are. Therefore kv only asks a person who has typed them, or adds its doubt to the error so far.
+func (l *Line) doubtArguments(err error) error {
+	doubt := ""
+	for _, w := range l.Words[:min(len(l.Words), mostWords)] {
+		if !strings.ContainsAny(w.Text, " \n") { // such a word was in quotes
+			doubt = cmp.Or(doubt, syntax.FindLookalike(w.Text))
+		}
+	}
+	if err == nil && l.Command.Writes && len(l.Args) == 2 && unquotedJSON.MatchString(l.Args[1]) {
+		doubt = `The value looks like JSON whose quotes your shell has removed. To keep them, write '{"a": 1}'`
+		if runtime.GOOS == "windows" { // where cmd.exe and the versions of PowerShell each have their own rules
+			doubt = "The value looks like JSON whose quotes your shell has removed. To keep them, use -file FILE"
+		}
+	}
+	switch {
+	case doubt == "":
+	case err == nil && l.Env.Typed:
+		if !l.Env.Confirm(doubt + ". Continue?") {
+			return errors.New("nothing was done")
+		}
+	case l.Err.Terminal:
+		l.say(doubt + ".")
+	}
+	return err
+}
 
 // remark says what a command that is about to run does differently from what its author may expect.
 func (l *Line) remark() {
@@ -79,63 +162,7 @@ func (l *Line) remark() {
 			l.say(text)
 		}
 	}
-	if l.Single && c.Writes && len(l.Args) == 2 && unquotedJSON.MatchString(l.Args[1]) {
-		remedy := `put the value in single quotes: '{"a": 1}'`
-		if runtime.GOOS == "windows" { // where cmd.exe and the versions of PowerShell each have their own rules
-			remedy = "type the command at the prompt of `kv repl`, or use `kv put KEY -file FILE`"
-		}
-		l.Env.Note("This looks like JSON whose quotes your shell has removed. To keep them, %s", remedy)
-	}
-	l.noteStars()
-	l.warnOfNoProgram()
-}
-
-// warnOfUnusedFlags warns of a context beside an address.
-func (l *Line) warnOfUnusedFlags() {
-	if l.Flags == nil || (l.JSON && !l.Err.Terminal) {
-		return
-	}
-	isSet := func(name string) bool {
-		return l.Flags.Lookup(name) != nil && l.Flags.Lookup(name).Value.String() != ""
-	}
-	hasAddress := isSet("addr") || (l.Command.Args == "[HOST:PORT…]" && command.First(l.Args) != "")
-	if hasAddress && isSet("context") && command.Given(l.Flags, "addr", "context") { // not in each line of `kv source`
-		l.say(l.Place + "warning: -context and its credentials are not used, because an address is given.")
-	}
-}
-
-// warnOfNoProgram warns of a -- at the end of a command that can run a program, as from `watch app/ -- $UNSET`.
-func (l *Line) warnOfNoProgram() {
-	if l.Flags == nil || l.Flags.Lookup("run") == nil || command.Given(l.Flags, "run") || len(l.Args) != 1 {
-		return
-	}
-	words := commandWords(l.Statement)
-	if slices.Index(words, "--") == len(words)-1 {
-		l.say(l.Place + "warning: no program follows --, so none runs. If you mean that, leave out --.")
-	}
-}
-
-// noteStars notes each key or prefix that ends with a star, which is no wildcard there.
-func (l *Line) noteStars() {
-	st := l.Statement
-	for i, w := range st.Words[:min(arguments(st), mostWords)] {
-		prefix := strings.TrimRight(w.Text, "*")
-		if prefix == w.Text || strings.ContainsAny(prefix, "*?") || i == 0 || hasVariables(w) {
-			continue
-		}
-		at, word := spanOf(st, i), syntax.Quote(prefix)
-		switch name := l.expects(st, i); {
-		case name == signature.Key && l.Flags != nil && l.Flags.Lookup("prefix") != nil:
-			if !command.Given(l.Flags, "prefix") {
-				word += " -prefix"
-			}
-		case name != signature.Prefix:
-			continue
-		case l.Command.Writes || l.Command.Overwrites: // a second line could fail, because the user or the file exists
-			l.Env.Note("* is an ordinary character here, not a wildcard. Write each prefix without the *.")
-			return
-		}
-		l.Env.Note("* is an ordinary character here, not a wildcard. For all keys with this prefix, write%s",
-			l.suggest(st.Text[:at.from]+word+st.Text[at.to:]))
+	if line, ok := l.withoutStars(); ok { // `get` fails by itself if there is no such key
+		l.Env.Note("%s", starIsText+l.suggest(line))
 	}
 }

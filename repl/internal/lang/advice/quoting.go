@@ -1,18 +1,18 @@
 package advice
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
+	"kv/repl/command"
 	"kv/repl/internal/data/document"
-	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
-// This file finds words that lose characters to the quoting rules although their author hardly meant that: JSON, and
-// paths of Windows.
+// This file refuses words that would lose characters to the quoting rules, and shows how to write them.
 
 // warnOfVariables says so if JSON that was written without quotes names a variable that is set.
 func (l *Line) warnOfVariables() {
@@ -28,20 +28,95 @@ func (l *Line) warnOfVariables() {
 	}
 }
 
-// warnOfLoss prints a warning if a word loses characters, with the line that keeps them.
-func (l *Line) warnOfLoss() {
-	lost, kept := l.loss(l.Statement)
-	if lost == "" {
-		lost, kept = l.lossInBlock(l.Statement)
-	} else if mended, err := syntax.Parse(kept); err == nil {
-		if again, whole := l.lossInBlock(mended[0]); again != "" { // a block may lose them when it is read again
-			kept = whole
+// refusal returns an error that has the exit code of a wrong line, and gets no further advice.
+func refusal(text string) error { return &syntax.Error{Text: text} }
+
+// checkLoss refuses a line with a word that has a syntax.Loss, also inside of a transaction. unparsed is the error of
+// the line so far.
+func (l *Line) checkLoss(unparsed error) error {
+	loss, meant, asIs := l.mend(l.Statement, arguments(l.Statement))
+	if loss.Kind == 0 && unparsed == nil && l.Command.Args == "BLOCK" {
+		loss, meant, asIs = l.mendBlock()
+	}
+	switch {
+	case loss.Kind == 0, loss.Kind == syntax.LostQuotes && errors.As(unparsed, new(*command.UsageError)):
+		return unparsed // addInstead puts quotes around all words of the value
+	case loss.Kind == syntax.NotUTF8:
+		return refusal(loss.Why)
+	case loss.Kind == syntax.Lookalike:
+		return refusal(loss.Why + ". If it came from copying the line, write" + l.suggest(meant) +
+			"\nIf it belongs to the text, put the text in single quotes.")
+	case loss.Kind == syntax.LostQuotes:
+		return refusal(loss.Why + ". To keep them, write" + l.suggest(meant))
+	}
+	return refusal(loss.Why + ". To keep each backslash, write" + l.suggest(meant) +
+		"\nOtherwise write" + l.suggest(asIs))
+}
+
+// mend returns the first loss in the first n words of a statement, and two ways to write the statement without a loss:
+// as it is probably meant, and so that its words have the text that they have now.
+func (l *Line) mend(st syntax.Statement, n int) (first syntax.Loss, meant, asIs string) {
+	i := slices.IndexFunc(st.Words[:n], func(w syntax.Word) bool { return w.Loss.Kind != 0 })
+	if i < 0 {
+		return first, st.Text, st.Text
+	}
+	first = st.Words[i].Loss
+	var forMeant, forAsIs strings.Builder
+	end := 0
+	for i, w := range st.Words[:n] {
+		at := spanOf(st, i)
+		written := st.Text[at.from:at.to]
+		word := l.meantBy(w, written)
+		if first.Kind == syntax.Lookalike && !w.Quoted { // also the closing quote, which may look like an apostrophe
+			word = syntax.WithoutLookalikes(word)
+		}
+		if w.Loss.Kind != 0 {
+			written = w.Requoted()
+		}
+		forMeant.WriteString(st.Text[end:at.from] + word)
+		forAsIs.WriteString(st.Text[end:at.from] + written)
+		end = at.to
+	}
+	meant = forMeant.String() + st.Text[end:]
+	if first.Kind == syntax.LostQuotes && !strings.ContainsAny(first.Meant[len(first.Meant)-1:], "}]") {
+		if quoted, _, _ := syntax.QuoteJSON(st.Text); quoted != st.Text { // the JSON has several words
+			meant = quoted
 		}
 	}
-	if lost != "" {
-		warning := "warning: the shell removes the " + lost + " of this word. To keep them, write" + l.suggest(kept)
-		_ = l.Err.Line(l.Place + print.Visible(warning)) // standard error is the last place to report it
+	return first, meant, forAsIs.String() + st.Text[end:]
+}
+
+// meantBy returns a word so that it keeps its quotes and backslashes.
+func (l *Line) meantBy(w syntax.Word, written string) string {
+	switch w.Loss.Kind {
+	case syntax.LostQuotes:
+		return l.spell(w.Loss.Meant)
+	case syntax.LostBackslash:
+		doubled, _ := syntax.Parse(w.Loss.Meant) // it is one word
+		return doubled[0].Words[0].Requoted()
+	case syntax.Lookalike:
+		return syntax.WithoutLookalikes(written)
 	}
+	return written
+}
+
+// mendBlock is mend for the lines of a transaction, which are read a second time.
+func (l *Line) mendBlock() (first syntax.Loss, meant, asIs string) {
+	lines, _ := syntax.Parse(l.Args[0]) // the command reports the error
+	var allMeant, allAsIs []string
+	for _, line := range lines {
+		loss, meant, asIs := l.mend(line, len(line.Words))
+		first, allMeant, allAsIs = cmp.Or(first, loss), append(allMeant, meant), append(allAsIs, asIs)
+	}
+	if first.Kind == 0 {
+		return first, "", ""
+	}
+	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))
+	with := func(lines []string) string {
+		words := []string{l.Command.Name, syntax.Quote(strings.Join(lines, "; "))}
+		return strings.Join(append(words, flags...), " ")
+	}
+	return first, with(allMeant), with(allAsIs)
 }
 
 // span is a part of the text of a statement.
@@ -49,12 +124,8 @@ type span struct{ from, to int }
 
 // spanOf returns where a word stands in its statement.
 func spanOf(st syntax.Statement, i int) span {
-	end := len(st.Text)
-	if i+1 < len(st.Words) {
-		end = st.Words[i+1].At
-	}
 	from := st.Words[i].At
-	return span{from, from + len(strings.TrimRight(st.Text[from:end], " \t\r"))}
+	return span{from, from + st.Words[i].Size}
 }
 
 // arguments returns how many words of a statement stand before the text for another program.
@@ -70,113 +141,6 @@ func hasVariables(w syntax.Word) bool {
 	return err != nil
 }
 
-var (
-	singleQuoted = regexp.MustCompile(`\\'|'[^']*'`) // or an escaped quote, which opens none
-	// lostBackslash matches a backslash that escapes a letter, outside quotes and between double quotes. There \n, \t,
-	// \r, \0 and \x are escapes, unless they follow a drive.
-	lostBackslash       = regexp.MustCompile(`(^|[^\\])(\\\\)*\\[\pL\d]`)
-	lostBackslashQuoted = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]|[^\\](\\\\)*\\[A-Za-mo-qsu-wyz1-9]`)
-
-	// wordPart matches a text in quotes, or a backslash outside quotes with the character after it.
-	wordPart     = regexp.MustCompile(`(?s)'[^']*'|"(\\.|[^"])*"|\\.`)
-	quotedDrive  = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]`)
-	quotedEscape = regexp.MustCompile(`(\\[ntr0x"$\\\n])|(\\)`) // an escape, or a lost backslash
-	doubleInPath = strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, "\\\n", "\\\n", `\$`, `\\\$`, `\`, `\\`)
-)
-
-// withBackslashes returns the word that has the same text as a typed one, plus the backslashes that it loses.
-func withBackslashes(typed string) string {
-	doubled := wordPart.ReplaceAllStringFunc(typed, doubleLost)
-	parsed, _ := syntax.Parse(doubled) // it is a part of a statement
-	isOneWord := len(parsed) == 1 && len(parsed[0].Words) == 1 && !strings.Contains(typed, "\n")
-	if !isOneWord || hasVariables(parsed[0].Words[0]) {
-		return doubled
-	}
-	if strings.Contains(typed, `\x24`) { // Quote would write it as $, and spellBlock counts each $
-		return doubled
-	}
-	return syntax.Quote(parsed[0].Words[0].Text) // single quotes are easier to read
-}
-
-// doubleLost doubles the backslashes that a wordPart loses, and leaves its escapes as they are.
-func doubleLost(part string) string {
-	switch {
-	case quotedDrive.MatchString(part):
-		return doubleInPath.Replace(part)
-	case part[0] == '"':
-		return quotedEscape.ReplaceAllString(part, "$1$2$2")
-	case part[0] == '\'' || strings.ContainsAny(part, " \t\r\n;'\"#$"):
-		return part
-	}
-	return strings.ReplaceAll(part, `\`, `\\`)
-}
-
-// loss finds the words of a statement that lose characters. It returns what the first one loses: "quotes",
-// "backslashes" or "" for none. It also returns the statement that keeps all of them.
-func (l *Line) loss(st syntax.Statement) (lost, kept string) {
-	kept = st.Text
-	for i := arguments(st) - 1; i > 0; i-- { // backwards, so that the earlier words keep their places
-		at := spanOf(st, i)
-		typed := st.Text[at.from:at.to]
-		switch {
-		case strings.ContainsAny(typed[:1], "{[") && strings.ContainsAny(typed, `"'`) && !strings.Contains(typed, `\"`):
-			if next := i + 1; next < len(st.Words) && !strings.ContainsAny(typed[len(typed)-1:], "}]") {
-				return "", "" // the value goes on in the next word, which the command refuses
-			}
-			lost, kept = "quotes", kept[:at.from]+l.spell(typed)+kept[at.to:]
-			continue
-		case !strings.Contains(typed, `\`):
-			continue
-		case typed[0] == '"' && lostBackslashQuoted.MatchString(typed):
-		case strings.Contains(typed, `"`) || !lostBackslash.MatchString(singleQuoted.ReplaceAllString(typed, "")):
-			continue
-		}
-		lost, kept = "backslashes", kept[:at.from]+withBackslashes(typed)+kept[at.to:]
-	}
-	return lost, kept
-}
-
-// lossInBlock is loss for the lines of a transaction, which are read a second time.
-func (l *Line) lossInBlock(st syntax.Statement) (lost, kept string) {
-	for i, w := range st.Words {
-		if i == 0 || !strings.ContainsAny(w.Text, `"\`) || l.expects(st, i) != "BLOCK" {
-			continue
-		}
-		block := w.Text
-		if l.Typed {
-			block, _, _ = syntax.QuoteJSON(block) // the command reports the errors
-		}
-		lines, _ := syntax.Parse(block)
-		for _, line := range lines {
-			if what, whole := l.loss(line); what != "" {
-				lost, block = what, strings.Replace(block, line.Text, whole, 1)
-			}
-		}
-		at, word := spanOf(st, i), syntax.Quote(block)
-		if hasVariables(w) { // otherwise double quotes would paste the values of the block's variables into its code
-			word = spellBlock(w, block)
-		}
-		return lost, st.Text[:at.from] + word + st.Text[at.to:]
-	}
-	return "", ""
-}
-
-// spellBlock returns a corrected block in double quotes. The variables of the typed word stay variables. Every other $
-// gets a backslash, so that it reaches the block unchanged. The block must have the same $ signs as the typed word, in
-// the same order.
-func spellBlock(typed syntax.Word, block string) string {
-	const mark = "\x00" // follows the $ of each variable; a typed $ before a NUL needs no backslash either
-	marked, _ := typed.Expand(func(string) (string, error) { return "$" + mark, nil })
-	parts := strings.Split(doubleQuote(block), "$")
-	for i := range len(parts) - 1 {
-		_, marked, _ = strings.Cut(marked, "$")
-		if !strings.HasPrefix(marked, mark) {
-			parts[i] += `\`
-		}
-	}
-	return strings.Join(parts, "$")
-}
-
 // variables matches what may be a variable.
 var variables = regexp.MustCompile(`\$\{?(\w+|\?)`)
 
@@ -190,11 +154,6 @@ func (l *Line) spell(text string) string {
 	if len(found) == 0 || slices.ContainsFunc(found, unset) {
 		return syntax.Quote(text)
 	}
-	return doubleQuote(text)
-}
-
-// doubleQuote returns a text in double quotes. Unlike syntax.Quote, it does not escape $, so variables stay variables.
-func doubleQuote(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 

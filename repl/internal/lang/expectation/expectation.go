@@ -2,12 +2,14 @@
 package expectation
 
 import (
+	"errors"
 	"math/big"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -54,6 +56,12 @@ func ordered(holds func(sign int) bool) func(answer, want string) bool {
 		b, bTime, bOK := number(want)
 		return aOK && bOK && aTime == bTime && holds(a.Cmp(b))
 	}
+}
+
+// IsNumber reports whether `expect` orders a word by its value.
+func IsNumber(word string) bool {
+	_, _, ok := number(word)
+	return ok && strings.ContainsAny(word, "0123456789") // unlike Inf
 }
 
 // number reads a decimal number, or a duration in nanoseconds.
@@ -128,7 +136,28 @@ func (e *Expectation) readOperator(words []syntax.Word) error {
 	if len(words) == 1 {
 		e.Want = words[0]
 	}
+	if e.Want.Loss.Kind != 0 { // after a |, the shell has not looked at the word
+		return command.Misuse("%s; put the word after %s in single quotes", e.Want.Loss.Why, e.Operator)
+	}
 	return nil
+}
+
+// AfterOperator returns the index of the first word that follows the command of an expectation, its operator, and what
+// that compares with.
+func AfterOperator(words []syntax.Word) int {
+	at := slices.IndexFunc(words, func(w syntax.Word) bool { return isOperator(w) || w.Keyword("within") })
+	switch {
+	case at < 0:
+		return len(words)
+	case comparisons[words[at].Text] != nil:
+		return min(at+2, len(words))
+	}
+	return at + 1
+}
+
+// IsInvalid reports whether the shell has refused a command for how it is written, so that the cluster was not asked.
+func IsInvalid(err error) bool {
+	return print.HasName(err, "usage") && !errors.As(err, new(*kverr.Error))
 }
 
 // Fails reports whether the command has to fail.
@@ -142,7 +171,10 @@ func (e Expectation) Allows(err error) bool {
 	if !e.Fails() {
 		return err == nil
 	}
-	return err != nil && (e.Want.Text == "" || print.HasName(err, e.Want.Text))
+	if e.Want.Text == "" {
+		return err != nil && !IsInvalid(err)
+	}
+	return err != nil && print.HasName(err, e.Want.Text)
 }
 
 // Met reports whether an answer is the expected one. want is e.Want with the values of its variables.

@@ -8,14 +8,14 @@ import (
 	"kv/proto/words"
 )
 
-// readsAsFlag matches the arguments that need "--" before them.
-var readsAsFlag = regexp.MustCompile(`^--?([a-zA-Z]|$)`)
+// needsDashes matches the arguments that need "--" before them: what looks like a flag, or like a wildcard.
+var needsDashes = regexp.MustCompile(`^--?([a-zA-Z]|$)|^[^*?]*\*+$`)
 
 // Line returns a command with flags. command is its name, followed by its arguments. start is command.Env.LineStart:
 // unless it is empty, the line is for sh alone.
 func Line(start string, command, flags []string) string {
 	all, quote := slices.Concat(command, flags), Word
-	if i := slices.IndexFunc(command, readsAsFlag.MatchString); i >= 0 {
+	if i := slices.IndexFunc(command, needsDashes.MatchString); i >= 0 {
 		all = slices.Concat(command[:i], flags, []string{"--"}, command[i:])
 	}
 	if start != "" {

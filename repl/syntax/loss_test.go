@@ -1,0 +1,61 @@
+package syntax
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+// lossOf returns the first kind of loss in a text, or 0.
+func lossOf(t interface{ Fatalf(string, ...any) }, text string) LossKind {
+	statements, err := Parse(text)
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	for _, w := range statements[0].Words {
+		if w.Loss.Kind != 0 {
+			return w.Loss.Kind
+		}
+	}
+	return 0
+}
+
+func TestLoss(t *testing.T) {
+	t.Parallel()
+	for want, texts := range map[LossKind][]string{
+		0: {
+			`"a\n\t\r\0\"\\\$\x41"`, `'\d'`, `a\ b\;\#\$\'\"\\`, `\|`, `\>`, `\{"a"}`, `"a:\tb"`, `"C:\\new"`, `[1,2]`,
+			`'{"a":'$n'}'`, `{\"a\":1}`, `[ -f "$x" ]`, `[::1]:"$port"`, `"$host":8080`, `"["$x"]"`, `"$a"x"$b"`,
+			`${a}"b"`, `O’Neill`, `James’`, `Hawai‘i`, `1–2`, `–`, `−5`, `»`, `'“a”'`, `"–x"`, "'a\u00a0b'", `a="b c"`,
+		},
+		LostBackslash: {`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b`, `C:\me`, `"C:\new"`, `"c:\temp"`},
+		LostQuotes:    {`{"a":1}`, `["a"]`, `x={'a':1}`, `{ "a": 1 }`, `"{"a":1}"`, `"say "hi" now"`},
+		Lookalike:     {`“Rome”`, `{“a”:1}`, `‘a’`, `«a»`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b"},
+		NotUTF8:       {"Z\xfcrich", "'Z\xfcrich'"},
+	} {
+		for _, text := range texts {
+			if got := lossOf(t, "x "+text); got != want {
+				t.Errorf("%s has the loss %d, want %d", text, got, want)
+			}
+		}
+	}
+}
+
+// What the shell writes itself, it does not refuse.
+func TestWrittenWordsLoseNothing(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		word := rapid.StringMatching(`(C:)?[a{\["'\\$:“‘–« \n\t\x{A0}\x{200B}]{0,6}`).Draw(t, "word")
+		written := []string{Quote(word)}
+		var l Lexer
+		l.Feed("get ")
+		if tail, ok := l.Tail(word); ok {
+			written = append(written, tail)
+		}
+		for _, text := range written {
+			if kind := lossOf(t, "get "+text); kind != 0 {
+				t.Fatalf("%q is written as %s, which has the loss %d", word, text, kind)
+			}
+		}
+	})
+}

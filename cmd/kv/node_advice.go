@@ -45,7 +45,7 @@ func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *slip.Advis
 			}
 			return nil
 		}
-		if _, isSwitch := defined.Value.(interface{ IsBoolFlag() bool }); isSwitch {
+		if command.IsSwitch(defined) {
 			again.BoolFunc(defined.Name, "", keep)
 		} else {
 			again.Func(defined.Name, "", keep)

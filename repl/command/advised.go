@@ -21,7 +21,7 @@ func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
 			others = append(others, words[0])
 		case known.Name == "o" && !slices.Contains(strings.Split(accepted(known), "|"), value):
 			others = append(others, words[0]) // the flag is for another program, as in curl -o FILE
-		case joined || isSwitch(known):
+		case joined || IsSwitch(known):
 			flags = append(flags, words[0])
 		case len(words) == 1: // the value is missing
 			others = append(others, words[0])

@@ -23,7 +23,7 @@ func Allow(f *flag.FlagSet, exceptions Exception, names ...string) {
 		if e, ok := known.Value.(*excepted); ok {
 			e.exceptions |= exceptions
 		} else {
-			known.Value = &excepted{known.Value, exceptions, isSwitch(known)}
+			known.Value = &excepted{known.Value, exceptions, IsSwitch(known)}
 		}
 	}
 }
@@ -59,5 +59,5 @@ func checkValue(known *flag.Flag, value string, written map[string]string) error
 func sameValue(known *flag.Flag, a, b string) bool {
 	aOn, aErr := strconv.ParseBool(a)
 	bOn, bErr := strconv.ParseBool(b)
-	return a == b || (isSwitch(known) && aErr == nil && bErr == nil && aOn == bOn)
+	return a == b || (IsSwitch(known) && aErr == nil && bErr == nil && aOn == bOn)
 }

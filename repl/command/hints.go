@@ -208,7 +208,7 @@ func firstArguments(words []string, n int, lookup func(name string) *flag.Flag) 
 			continue
 		}
 		name, _, joined := strings.Cut(flagName(words[i]), "=")
-		if known := lookup(name); known != nil && !joined && !isSwitch(known) {
+		if known := lookup(name); known != nil && !joined && !IsSwitch(known) {
 			i++
 		}
 	}

@@ -72,7 +72,7 @@ func givenFlags(f *flag.FlagSet, written map[string]string) map[string]string {
 		if !ok {
 			value = set.Value.String()
 		}
-		if !isSwitch(set) {
+		if !IsSwitch(set) {
 			given[set.Name] = value
 		} else if on, err := strconv.ParseBool(value); on || err != nil {
 			given[set.Name] = "true"
@@ -141,7 +141,7 @@ func (c *Command) ReadsAsFlag(before []string, word string, common func(*flag.Fl
 			isValue = false
 		case isFlag(f, earlier):
 			known := LookupFlag(f, flagName(earlier)) // nil for -ttl=5
-			isValue = known != nil && !isSwitch(known)
+			isValue = known != nil && !IsSwitch(known)
 		case earlier == "--" || c.Wraps():
 			return false
 		}
@@ -161,7 +161,7 @@ func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, e
 	case known == nil:
 		return 0, &UsageError{Text: "unknown flag " + words[0], unknownFlag: name}
 	case joined:
-	case isSwitch(known):
+	case IsSwitch(known):
 		value = "true"
 	case len(words) < 2:
 		kind, _ := flag.UnquoteUsage(known)
@@ -184,8 +184,8 @@ func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, e
 // flagName returns a flag without its dashes.
 func flagName(word string) string { return strings.TrimPrefix(word[1:], "-") }
 
-// isSwitch reports whether a flag has no value.
-func isSwitch(f *flag.Flag) bool {
+// IsSwitch reports whether a flag has no value.
+func IsSwitch(f *flag.Flag) bool {
 	b, ok := f.Value.(interface{ IsBoolFlag() bool })
 	return ok && b.IsBoolFlag()
 }

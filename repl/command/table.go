@@ -132,7 +132,7 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 		case isFlag(p.flags, word) && !p.ended:
 			name, _, joined := strings.Cut(flagName(word), "=")
 			p.given = append(p.given, name)
-			if f := LookupFlag(p.flags, name); f == nil || isSwitch(f) || joined {
+			if f := LookupFlag(p.flags, name); f == nil || IsSwitch(f) || joined {
 				continue
 			} else if words = words[1:]; len(words) == 0 {
 				p.value = accepted(f)

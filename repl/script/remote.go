@@ -48,7 +48,7 @@ func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bo
 			continue
 		}
 		addressed = addressed || f.Name == "addr"
-		if _, isSwitch := f.Value.(interface{ IsBoolFlag() bool }); !isSwitch && !joined {
+		if !command.IsSwitch(f) && !joined {
 			i++
 		}
 	}

@@ -20,13 +20,24 @@ var version = &command.Command{
 		verbose := f.Bool("v", false, "add the commit, the version of Go, and the newest protocol and formats")
 		return func(context.Context, *command.Env, []string) (any, error) {
 			if !*verbose {
-				return "kv " + node.Version, nil
+				return release{node.Version}, nil
 			}
 			return build{node.Version, commit(), runtime.Version(), node.ProtocolVersion, node.DataFormat, node.SnapshotFormat, backup.Format}, nil
 		}
 	},
 	Offline: func(*flag.FlagSet) bool { return true },
 }
+
+// release is the answer of `kv version`.
+type release struct {
+	Version string `json:"version"`
+}
+
+// Text implements print.Texter.
+func (r release) Text() string { return "kv " + r.Version }
+
+// Plain implements print.Plainer.
+func (r release) Plain() string { return r.Text() }
 
 // build describes this binary.
 type build struct {

@@ -3,9 +3,11 @@ package users
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"runtime"
 	"time"
 
 	"kv/client"
@@ -21,6 +23,7 @@ var token = &command.Command{
 	Example:      "token alice -ttl 24h",
 	MoreExamples: []string{"token billing -out billing.pem -valid 720h"},
 	NotOnEtcd:    noUsers,
+	Secret:       printsToken,
 	New: func(f *flag.FlagSet) command.Run {
 		t := tokenFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -33,6 +36,8 @@ var token = &command.Command{
 	},
 }
 
+func printsToken(line *command.Parsed) bool { return line.Flags["out"] == "" }
+
 // tokenOptions say which token to create, and whether to exchange it for a credentials file.
 type tokenOptions struct {
 	client.TokenRequest
@@ -41,14 +46,26 @@ type tokenOptions struct {
 
 func tokenFlags(f *flag.FlagSet) *tokenOptions {
 	t := new(tokenOptions)
-	command.Value(f, &t.TTL, "ttl", "make the token valid for `TIME` (default 1h)", command.Duration)
-	command.Value(f, &t.Valid, "valid", "make the certificate valid for `TIME`, without renewal", command.Duration)
+	command.Value(f, &t.TTL, "ttl", "make the token valid for `TIME` (default 1h)", lifetime)
+	command.Value(f, &t.Valid, "valid", "make the certificate valid for `TIME`, without renewal", lifetime)
 	f.StringVar(&t.out, "out", "", "write credentials to a new `FILE` instead of printing a token")
 	return t
 }
 
+// lifetime reads a time span. A request would take 0 for the default.
+func lifetime(text string) (time.Duration, error) {
+	d, err := command.Duration(text)
+	if err == nil && d < time.Millisecond {
+		err = errors.New("not a time above 0, such as 24h")
+	}
+	return d, err
+}
+
 // issue creates the token or the file. It calls prepare first, but only once it is clear that the file can be written.
 func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func() error) (any, error) {
+	if t.out != "" && t.TTL != 0 {
+		return nil, command.Misuse("-ttl is for a token, and -out prints none; to limit the file's time, use -valid")
+	}
 	var answer any
 	var written *client.Credentials
 	create := func(file io.Writer) error {
@@ -67,8 +84,7 @@ func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func
 		if err != nil {
 			return err
 		}
-		answer = sentence(fmt.Sprintf("OK  %s has the credentials of %s. Use it with -credentials or $KV_CREDENTIALS.",
-			t.out, t.User))
+		answer = credentialsFile{t.User, t.out, written.Leaf().NotAfter, pki.IsRenewable(written.Leaf())}
 		_, err = file.Write(written.Encode())
 		return err
 	}
@@ -103,6 +119,23 @@ func publicAddress(ctx context.Context, c *client.Client) string {
 	return cmp.Or(leader.Address, c.Addresses()[0])
 }
 
+// credentialsFile is the answer for -out.
+type credentialsFile struct {
+	User      string    `json:"user"`
+	File      string    `json:"file"`
+	Expires   time.Time `json:"expires"`
+	Renewable bool      `json:"renewable"`
+}
+
+// Text implements print.Texter.
+func (c credentialsFile) Text() string {
+	const text = "OK  %s has the credentials of %s. Use it with -credentials or $KV_CREDENTIALS."
+	return print.Visible(fmt.Sprintf(text, c.File, c.User))
+}
+
+// Plain implements print.Plainer.
+func (c credentialsFile) Plain() string { return c.Text() }
+
 // created is a new token.
 type created struct {
 	Token   string         `json:"token"`
@@ -113,10 +146,20 @@ type created struct {
 
 // Draw implements print.Drawer. The command stays on one line, so that it can be copied.
 func (c created) Draw(int) string {
+	address := print.ShellAddress(c.Address)
 	if c.User == "" {
-		return fmt.Sprintf("OK  One node can join within %s:\nkv node -host HOST -join %s -token %s", c.TTL, print.ShellAddress(c.Address), c.Token)
+		return fmt.Sprintf("OK  One node can join within %s:\n%s", c.TTL, c.passTo("kv node -host HOST -join "+address))
 	}
-	return fmt.Sprintf("OK  %s can log in once, within %s:\nkv login %s -token %s", c.User, c.TTL, print.ShellAddress(c.Address), c.Token)
+	return fmt.Sprintf("OK  %s can log in once, within %s:\n%s", c.User, c.TTL, c.passTo("kv login "+address))
+}
+
+// passTo returns a command line with the token. On Unix, other users can read the arguments of a process, but not its
+// variables.
+func (c created) passTo(line string) string {
+	if runtime.GOOS == "windows" {
+		return line + " -token " + c.Token
+	}
+	return "KV_TOKEN=" + c.Token + " " + line
 }
 
 // Plain implements print.Plainer.

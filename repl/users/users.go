@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 
 	"kv/client"
@@ -22,8 +23,8 @@ var Commands = []*command.Command{add, set, remove, list, token, whoami}
 // noUsers is what all of them say on etcd.
 const noUsers = "use `etcdctl user` and `etcdctl role`"
 
-const aboutGrants = "-read and -write may be repeated, and '' means all keys. -write does not include -read. Conditions\n" +
-	"and previous values need -read."
+const aboutGrants = "-read and -write may be repeated, and '' means all keys, which needs -y or an answer. -write does\n" +
+	"not include -read. Conditions and previous values need -read."
 
 func grantFlags(f *flag.FlagSet) *client.Grants {
 	g := new(client.Grants)
@@ -34,15 +35,43 @@ func grantFlags(f *flag.FlagSet) *client.Grants {
 	return g
 }
 
+// confirmGrants reports whether grants may be given. An empty prefix often comes from a variable that is not set, so
+// it needs -y or a person's answer.
+func confirmGrants(ctx context.Context, env *command.Env, name string, g client.Grants, yes bool) (bool, error) {
+	var rights []string
+	if slices.Contains(g.Read, "") {
+		rights = append(rights, "read")
+	}
+	if slices.Contains(g.Write, "") {
+		rights = append(rights, "write")
+	}
+	if yes || g.Admin || len(rights) == 0 {
+		return true, nil
+	}
+	may := print.Visible(name) + " " + strings.Join(rights, " and ") + " all keys"
+	if !question.IsAsked(env) {
+		return false, command.Misuse("an empty prefix would let %s; give a prefix, or add -y if you mean all keys", may)
+	}
+	return question.Confirm(ctx, env, "Let "+may+"?")
+}
+
 var add = &command.Command{
 	Name: "user add", Args: "NAME", Help: "Add a user to a secured cluster.", Writes: true,
-	More:         "A person gets a token for `kv login`. A program gets a credentials file, with -out.\n" + aboutGrants,
-	Example:      "user add alice -read app/ -write app/",
-	MoreExamples: []string{"user add carol -admin -ttl 24h", "user add billing -write billing/ -out billing.pem -valid 720h"},
-	NotOnEtcd:    noUsers,
+	More:    "A person gets a token for `kv login`. A program gets a credentials file, with -out.\n" + aboutGrants,
+	Example: "user add alice -read app/ -write app/",
+	MoreExamples: []string{
+		"user add carol -admin -ttl 24h", "user add billing -write billing/ -out billing.pem -valid 720h",
+		"user add audit -read '' -y",
+	},
+	Secret:    printsToken,
+	NotOnEtcd: noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		grants, t := grantFlags(f), tokenFlags(f)
+		yes := f.Bool("y", false, "do not ask before granting all keys")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if confirmed, err := confirmGrants(ctx, env, args[0], *grants, *yes); !confirmed {
+				return command.Unchanged, err
+			}
 			t.User = args[0]
 			added := false
 			answer, err := t.issue(ctx, env, func() error {
@@ -52,8 +81,9 @@ var add = &command.Command{
 			})
 			switch {
 			case errors.Is(err, client.ErrExternalCA) && t.out == "":
-				return sentence(fmt.Sprintf("OK  %s needs a certificate with the URI kv:user/%[1]s from your CA, "+
-					"or with CN=%[1]s if the members run with -tls-cn-users", t.User)), nil
+				const text = "OK  %s needs a certificate with the URI kv:user/%[1]s from your CA, " +
+					"or with CN=%[1]s if the members run with -tls-cn-users"
+				return changedUser{t.User, "added", grantsOf(*grants), fmt.Sprintf(text, t.User)}, nil
 			case err != nil && added:
 				return nil, &command.PartialError{Err: err, Done: "The user was added, but has no credentials yet: see `help token`."}
 			}
@@ -66,15 +96,20 @@ var set = &command.Command{
 	Name: "user set", Args: "USER", Help: "Replace the grants of a user.", Writes: true, Words: names,
 	More:         "The user loses every grant that you do not repeat.\n" + aboutGrants,
 	Example:      "user set alice -read app/",
-	MoreExamples: []string{"user set alice -read '' -write app/", "user set alice -admin"},
+	MoreExamples: []string{"user set alice -read '' -write app/ -y", "user set alice -admin"},
 	NotOnEtcd:    noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		grants := grantFlags(f)
+		yes := f.Bool("y", false, "do not ask before granting all keys")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if confirmed, err := confirmGrants(ctx, env, args[0], *grants, *yes); !confirmed {
+				return command.Unchanged, err
+			}
 			if err := env.Client.SetGrants(ctx, args[0], *grants); err != nil {
 				return nil, err
 			}
-			return fmt.Sprintf("OK  %s: %s", args[0], grantsOf(*grants)), nil
+			now := grantsOf(*grants)
+			return changedUser{args[0], "set", now, fmt.Sprintf("OK  %s: %s", args[0], now)}, nil
 		}
 	},
 }
@@ -101,7 +136,7 @@ var remove = &command.Command{
 			if err := env.Client.RemoveUser(ctx, args[0]); err != nil {
 				return nil, err
 			}
-			return "OK  " + args[0] + " is no longer a user", nil
+			return changedUser{args[0], "removed", grants{}, "OK  " + args[0] + " is no longer a user"}, nil
 		}
 	},
 }
@@ -122,6 +157,20 @@ var list = &command.Command{
 		return all, nil
 	},
 }
+
+// changedUser is the answer of a command that adds, changes or removes a user, and creates no credentials.
+type changedUser struct {
+	Name   string `json:"name"`
+	Done   string `json:"done"`
+	Grants grants `json:"grants"`
+	text   string
+}
+
+// Text implements print.Texter.
+func (c changedUser) Text() string { return print.Visible(c.text) }
+
+// Plain implements print.Plainer.
+func (c changedUser) Plain() string { return c.Text() }
 
 // user is a user in the list.
 type user struct {
@@ -173,9 +222,3 @@ func names(ctx context.Context, env *command.Env, argument string) (found []stri
 	}
 	return found
 }
-
-// sentence is an answer like a string, but a terminal shows it broken between words.
-type sentence string
-
-// View returns the answer for a person.
-func (s sentence) View() any { return print.Prose(print.Visible(string(s))) }

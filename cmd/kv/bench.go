@@ -71,7 +71,7 @@ func (s streams) bench() *command.Command {
 			"kv bench localhost:8080 -rate 5000 -backlog 100 -warmup 5s -duration 1m -timeout 1s",
 			"kv bench -context lab -keys 100000 -key-bytes 32 -value-bytes 1KiB -preload -skew 1.1 -seed 7",
 			"kv bench -mix get -stale -connections 8 -unary -credentials admin.pem",
-			"kv bench -secret kv.secret",
+			"kv bench -addr db1:8080 -secret kv.secret",
 			"kv bench localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 		},
 		New: func(f *flag.FlagSet) command.Run {
@@ -87,7 +87,14 @@ func (s streams) bench() *command.Command {
 				if b.playground && len(args) > 0 {
 					return nil, command.Misuse("-playground starts its own nodes; leave out %s", strings.Join(args, " "))
 				}
-				b.target.Addr = strings.Join(args, ",")
+				if b.playground && b.target != (target.Target{}) {
+					return nil, command.Misuse("-playground starts its own open nodes; " +
+						"leave it out, or the flags that choose a cluster or an identity")
+				}
+				if err := b.target.AddArguments(args); err != nil {
+					return nil, err
+				}
+				b.target.Waits = true
 				report, err := b.run(ctx)
 				if errors.Is(err, load.ErrConfig) {
 					return nil, command.Misuse("%v", err)
@@ -114,7 +121,7 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 			return load.Report{}, err
 		}
 		defer cluster.Close()
-		measured = target.Cluster{Addresses: cluster.Addresses(), Timeout: b.timeout, Target: b.target}
+		measured = target.Cluster{Addresses: cluster.Addresses(), Timeout: b.timeout}
 		note = fmt.Sprintf("clients and %d nodes shared this process and its %d processors; the data was in %s",
 			len(measured.Addresses), runtime.GOMAXPROCS(0), os.TempDir())
 	} else {

@@ -89,8 +89,8 @@ func TestFounderIsReadyOnlyAfterItsFirstWrites(t *testing.T) {
 				}
 				if end == "signal" {
 					d.stop(0)
-					if !strings.Contains(d.story.text(), "cannot create the first token") {
-						t.Error("the node does not say that the token is missing")
+					if !strings.Contains(d.story.text(), "cannot create the first user") {
+						t.Error("the node does not say that the user is missing")
 					}
 				}
 				time.Sleep(10 * time.Second)

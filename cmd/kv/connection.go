@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"strings"
 	"time"
@@ -36,12 +35,14 @@ type connection struct {
 	options
 	ctx     context.Context // of the command, because script.Session.Global passes none; may be nil
 	session *script.Session
-	target  target.Target
+	target  target.Target // of the command that runs
+	outer   target.Target // of the command around it
 	client  *client.Client
 	dialed  target.Target // that client was made for
 	notice  string        // which cluster that is, until a person has seen it
 
 	cluster target.Cluster // of client
+	inFile  bool           // the next command is a line of the file of `kv source`
 	isUsed  bool           // a command has needed the cluster
 	isNamed bool           // a person has been told which cluster it is
 	last    *lastFormat
@@ -70,10 +71,17 @@ func (c *connection) updateCredentials(ctx context.Context) {
 
 // flags defines the flags that all single commands share; see script.Session.Global.
 func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
-	f.StringVar(&c.target.Addr, "addr", c.target.Addr, "talk to the members at `HOST:PORT,…` (default: $KV_ADDR, the chosen context or login, or localhost:8080)")
-	c.target.Define(f)
+	var own target.Target
+	own.Define(f)
 	c.define(f)
-	return func(env *command.Env) error {
+	return func(env *command.Env) (err error) {
+		c.outer = c.target
+		if c.inFile {
+			c.target = own.InScript(c.outer)
+		} else if c.target, err = own.Inside(c.outer); err != nil {
+			return err
+		}
+		c.inFile = c.inFile || c.commandOf(f).RunsScript
 		if c.color != "" {
 			c.session.Out.Color, c.session.Err.Color = repl.Color(c.color, c.session.Out.Out), repl.Color(c.color, c.session.Err.Out)
 		}
@@ -81,8 +89,8 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 			return nil
 		}
 		if c.client == nil || c.target != c.dialed {
-			err := c.dial(env)
-			if err != nil && (!c.worksAlone(f) || errors.As(err, new(*command.UsageError))) {
+			err := c.dial(env, !c.worksAlone(f) && !c.commandOf(f).Playground)
+			if err != nil && !c.worksAlone(f) {
 				return err
 			}
 		}
@@ -96,9 +104,23 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 	}
 }
 
+// Follow implements command.Follower. The flags of a line in a file end with that line.
+func (c *connection) Follow(
+	ctx context.Context, _ *command.Env, _ string, _ *command.Parsed,
+) (context.Context, func(error)) {
+	outer := c.outer
+	c.outer = c.target // for a program of kv in the file, which has none of these flags
+	return ctx, func(error) { c.target, c.outer = outer, outer }
+}
+
+// commandOf returns the command that has these flags.
+func (c *connection) commandOf(f *flag.FlagSet) *command.Command {
+	return commandOf(c.session, strings.Split(f.Name(), " "))
+}
+
 // worksAlone reports whether a command with these flags needs no cluster.
 func (c *connection) worksAlone(f *flag.FlagSet) bool {
-	offline := commandOf(c.session, strings.Split(f.Name(), " ")).Offline
+	offline := c.commandOf(f).Offline
 	return offline != nil && offline(f)
 }
 
@@ -114,8 +136,11 @@ func (c *connection) announce(f *flag.FlagSet) {
 }
 
 // dial connects to the target. The format of its context becomes that of the session, and of the command about to run.
-func (c *connection) dial(env *command.Env) error {
-	cluster, err := c.target.During(c.ctx).Resolve(c.timeout, remarks{c.session.Err})
+// waits is Target.Waits.
+func (c *connection) dial(env *command.Env, waits bool) error {
+	t := c.target.During(c.ctx)
+	t.Waits = waits
+	cluster, err := t.Resolve(c.timeout, remarks{c.session.Err})
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,6 @@ type shownContext struct {
 	Key        string       `json:"key" print:"null" head:",omitempty"`
 	ServerName string       `json:"server_name" print:"null" head:"server name,omitempty"`
 	Output     print.Format `json:"output" print:"null" head:",omitempty"`
-	Prompt     string       `json:"prompt" print:"null" head:"-"`
 
 	Kind        string `json:"kind" head:"-"` // context or login
 	User        string `json:"user" print:"null" head:"-"`
@@ -37,7 +36,7 @@ func shownOf(kind, name string, used bool, c profile.Context) shownContext {
 		c.User = credentials.Identity().Name
 	}
 	return shownContext{
-		Name: name, Used: used, Addresses: c.Addresses, Output: c.Output, Prompt: c.Prompt,
+		Name: name, Used: used, Addresses: c.Addresses, Output: c.Output,
 		TLS: c.TLSFiles != profile.TLSFiles{} || c.Credentials != "", CA: c.CA, Cert: c.Cert, Key: c.Key, ServerName: c.ServerName,
 		Kind: kind, User: c.User, Credentials: c.Credentials,
 	}

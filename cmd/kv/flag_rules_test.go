@@ -20,7 +20,8 @@ var sampleValues = strings.Fields(`1 2 10ms 20ms 1s 2s true false json csv auto 
 func TestNoFlagIsIgnored(t *testing.T) {
 	t.Parallel()
 	mayBeEmpty := []string{
-		"node -extra-hosts", "user add -read", "user add -write", "user set -read", "user set -write",
+		"node -extra-hosts", "node -token",
+		"user add -read", "user add -write", "user set -read", "user set -write",
 	}
 	mayRepeat := []string{
 		"playground -c", "repl -c", "user add -read", "user add -write", "user set -read", "user set -write",
@@ -60,7 +61,7 @@ func TestNoFlagIsIgnored(t *testing.T) {
 				t.Fatalf("%s: add valid values to sampleValues", name)
 			}
 			a, b := valid[0], valid[len(valid)-1]
-			repeats := c.Name == "node" || slices.Contains(mayRepeat, name)
+			repeats := c.Name == "node" || f.Name == "addr" || slices.Contains(mayRepeat, name)
 			if got := refusal(with+a, with+b); strings.Contains(got, "is given twice") == repeats {
 				t.Errorf("%s with %s and %s: %q", name, a, b, got)
 			}

@@ -189,7 +189,6 @@ var otherRows = []mistake{
 	{typed: "kv -addr $B set k -x", keys: "k=-x"},
 	{typed: "kv write k \"$(printf 'a\\001\\nb')\" -addr $B", keys: "k=a\x01\nb"},
 	{typed: "kv txn put k 1 -addr $B", keys: "k=1"},
-	{typed: "kv -addr $B 1 delete dir/ -prefix", lines: 2},
 	// Words that kv would have to drop.
 	{typed: "kv flushall $B", lines: none},
 	{typed: "kv flushall -host 127.0.0.1", lines: none},
@@ -465,12 +464,12 @@ func TestAdviceKeepsCredentials(t *testing.T) {
 
 	const addr = "-addr 127.0.0.1:1"
 	for flags, want := range map[string]string{
-		"-secret s":                           "-secret s",
-		"-cacert=a --cert b -key c":           "-cacert=a --cert b -key c",
-		"-insecure-skip-tls-verify":           "-insecure-skip-tls-verify",
-		"-endpoints=http://root:hidden@db1":   "-endpoints=http://root:PASSWORD@db1",
-		"--user root:hidden":                  "--user root:PASSWORD",
-		"-user=root --password hidden -ca ca": "-user=root --password PASSWORD -ca ca",
+		"-secret s":                               "-secret s",
+		"-cacert=a --cert b -key c":               "-cacert=a --cert b -key c",
+		"-insecure-skip-tls-verify":               "-insecure-skip-tls-verify",
+		"-endpoints=http://root:hidden@db1":       "-endpoints=http://root:PASSWORD@db1",
+		"--user root:hidden":                      "--user root:PASSWORD",
+		"-user=root --password hidden -cacert ca": "-user=root --password PASSWORD -cacert ca",
 	} {
 		for _, typed := range []string{
 			"FLAGS rm k", "rm k FLAGS", "show leader FLAGS", "put k a b FLAGS", "repl a.kv FLAGS", "lock k FLAGS true",

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,16 +12,22 @@ import (
 	"kv/repl/command"
 )
 
-// This file finds the arguments of `kv repl` that are taken for hosts, but may be a command or a script. A member may
-// have any name, and the name may not resolve while the member is down. So kv asks no DNS, and runs no guess.
+// This file finds the arguments of `kv repl` that would be taken for hosts, but are a command or a script. A member may
+// have any name, and the name may not resolve while the member is down. So kv asks no DNS, and runs no guess. A host
+// that has the name of a command is written with its port.
 
-// typedFlags is command.SplitFlags for the words after the name of the running program, whose flags are f.
-func typedFlags(ctx context.Context, f *flag.FlagSet) (flags, others []string) {
+// typedWords returns the words after the name of the running program, whose flags are f.
+func typedWords(ctx context.Context, f *flag.FlagSet) []string {
 	args, _ := ctx.Value(argumentsKey{}).([]string)
 	if command.First(args) != f.Name() { // the program is a line of a script
-		return nil, nil
+		return nil
 	}
-	return command.SplitFlags(f, args[1:])
+	return args[1:]
+}
+
+// typedFlags is command.SplitFlags for typedWords.
+func typedFlags(ctx context.Context, f *flag.FlagSet) (flags, others []string) {
+	return command.SplitFlags(f, typedWords(ctx, f))
 }
 
 // shellTable returns the commands of the shell.
@@ -53,8 +58,9 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 	table := shellTable()
 	for i, word := range args {
 		start, rest := slices.Clone(flags), command.NameFirst(table, args[i:], args[i:], nil)
+		shell := []string{"repl"}
 		if hosts := strings.Trim(strings.Join(args[:i], ","), ",-"); hosts != "" { // without a -- before word
-			start = append(start, "-addr", hosts)
+			start, shell = append(start, "-addr", hosts), append(shell, hosts)
 		}
 		c, n, _ := table.Find(rest) // nil after an error
 		// `set` must be meant as the SET of Redis, because a single command has no use for a variable.
@@ -63,7 +69,7 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 		program, _, _ := command.Table{streams{}.programs()}.Find(rest)
 		switch {
 		case isScript(word):
-			return word, "to run it as a script, write `" + kvLine([]string{"repl"}, start, scriptFlag(rest)) + "`"
+			return word, "to run it as a script, write `" + kvLine(shell, flags, scriptFlag(rest)) + "`"
 		case quotedCommand(table, word) != nil:
 			return word, "to run it as a command, put -c before it"
 		case program != nil:
@@ -102,31 +108,22 @@ func quotedCommand(table command.Table, word string) *command.Command {
 	return c
 }
 
-var hasPort = regexp.MustCompile(`:\d{4,5}\b`)
-
-// checkHosts refuses a command in quotes among the arguments of `kv repl`. Such a word may also be a list of hosts, as
-// 'backup db2:8080' is. It counts as a command if two of these hold: the command writes, the word has no port, and
-// there are other arguments.
-func checkHosts(args []string) error {
-	table := shellTable()
-	for _, word := range args {
-		c := quotedCommand(table, word)
-		if c == nil {
-			continue
-		}
-		lacksPort, hasOthers := !hasPort.MatchString(word), len(args) > 1
-		if (lacksPort && hasOthers) || (c.Writes && (lacksPort || hasOthers)) {
-			return command.Misuse("%q is not an address; to run it as a command, put -c before it", word)
-		}
+// checkHosts refuses a command or a script among the arguments of `kv repl`. hasLines means that -c gives the commands.
+func checkHosts(flags, args []string, hasLines bool) error {
+	word, instead := insteadOfHosts(flags, args)
+	switch _, _, noCommand := shellTable().Find([]string{word}); {
+	case word == "":
+		return nil
+	case isScript(word) || strings.Contains(word, " "):
+		return command.Misuse("%q is not an address; %s", word, instead)
+	case len(args) == 1 && (hasLines || noCommand != nil): // a host such as server
+		return nil
 	}
-	return nil
+	return command.Misuse("%q is not an address (a host with that name needs its port); %s", word, instead)
 }
 
-// lastRun tells whether a session has had a command, and how the last one has ended.
-type lastRun struct {
-	happened bool
-	err      error
-}
+// lastRun tells how the last command of a session has ended.
+type lastRun struct{ err error }
 
 // Ran implements command.Observer.
-func (l *lastRun) Ran(r command.Ran) { l.happened, l.err = true, r.Err }
+func (l *lastRun) Ran(r command.Ran) { l.err = r.Err }

@@ -38,7 +38,11 @@ func (s streams) init() *command.Command {
 			timeout := 5 * time.Minute
 			command.Value(f, &timeout, "timeout", "wait up to `TIME` for the nodes (default 5m)", command.Duration)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
-				run := node.Init{Addresses: target.Addresses(args...), SecretFile: *secret}
+				addr, err := target.Arguments(args)
+				if err != nil {
+					return nil, err
+				}
+				run := node.Init{Addresses: target.Addresses(addr), SecretFile: *secret}
 				if command.Given(f, "from") {
 					return s.initializeFrom(ctx, run, timeout, *from)
 				}
@@ -71,50 +75,81 @@ func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Dur
 	return cluster, err
 }
 
-// initialized logs the user in, and returns the answer of `kv init`.
-func initialized(ctx context.Context, run node.Init, cluster *node.Initialized) string {
-	done := fmt.Sprintf("OK  cluster %s exists already, and serves clients.\n", syntax.Quote(cluster.ClusterName))
-	if cluster.Founded || run.From != nil {
-		done = fmt.Sprintf("OK  created cluster %s.\n", syntax.Quote(cluster.ClusterName))
-	}
-	shell := "Open a shell with: kv repl " + print.ShellAddress(cluster.Address)
-	if run.SecretFile == "" {
-		return done + shell
-	}
-	switch file, err := logInAsAdmin(ctx, cluster); {
-	case errors.Is(err, kverr.ErrExternalCA):
-		return done + "To act as an admin, pass -credentials with member.pem from the data directory of a member."
-	case errors.Is(err, syscall.EROFS): // as in the containers of the chart and of Compose
-		return done + "A job needs no login, so none was saved. " +
-			"To log in, run `kv init ADDRESS -secret FILE` with a writable home directory."
-	case err != nil: // the cluster runs, which is all that a job asks for
-		return done + fmt.Sprintf("You are not logged in: %v. To log in, run `kv init ADDRESS -secret FILE` with a home directory.", err)
-	default:
-		return done + fmt.Sprintf("You are logged in as %s. The credentials are in %s\n", firstAdmin, file) + shell
-	}
+// initAnswer is the answer of `kv init`.
+type initAnswer struct {
+	Cluster string `json:"cluster"`
+	Address string `json:"address"`
+	Created bool   `json:"created"`
+	// Login and Credentials are the name and the file of the admin's login, if there is one.
+	Login       string `json:"login" print:"null"`
+	Credentials string `json:"credentials" print:"null"`
+	// LoggedIn means that commands which name no cluster use that login.
+	LoggedIn bool `json:"logged_in"`
+
+	next string // how to go on
 }
 
-// logInAsAdmin returns the file of an admin's login. It makes none that is not needed or cannot be saved: a user has a limited
-// number of logins, so a job that runs again and again would end those of people.
-func logInAsAdmin(ctx context.Context, cluster *node.Initialized) (file string, _ error) {
+// Text implements print.Texter.
+func (a initAnswer) Text() string {
+	if a.Created {
+		return fmt.Sprintf("OK  created cluster %s.\n%s", syntax.Quote(a.Cluster), a.next)
+	}
+	return fmt.Sprintf("OK  cluster %s exists already, and serves clients.\n%s", syntax.Quote(a.Cluster), a.next)
+}
+
+// Plain implements print.Plainer.
+func (a initAnswer) Plain() string { return a.Text() }
+
+// initialized logs the user in, and returns the answer of `kv init`.
+func initialized(ctx context.Context, run node.Init, cluster *node.Initialized) initAnswer {
+	a := initAnswer{Cluster: cluster.ClusterName, Address: cluster.Address, Created: cluster.Founded || run.From != nil}
+	a.next = "Open a shell with: kv repl " + print.ShellAddress(cluster.Address)
+	if run.SecretFile == "" {
+		return a
+	}
+	const again = "To log in, run `kv init ADDRESS -secret FILE` with a writable home directory."
+	switch saved, err := logInAsAdmin(ctx, cluster); {
+	case errors.Is(err, kverr.ErrExternalCA):
+		a.next = "To act as an admin, pass -credentials with member.pem from the data directory of a member."
+	case errors.Is(err, syscall.EROFS): // as in the containers of the chart and of Compose
+		a.next = "A job needs no login, so none was saved. " + again
+	case err != nil: // the cluster runs, which is all that a job asks for
+		a.next = fmt.Sprintf("You are not logged in: %v. %s", err, again)
+	default:
+		login := describeLogin(ctx, saved)
+		a.Login, a.Credentials, a.LoggedIn = login.Login, login.Credentials, login.InUse
+		if login.InUse {
+			a.next = fmt.Sprintf("%s\nThe credentials are in %s\n%s", login.short(), login.Credentials, a.next)
+		} else {
+			a.next = login.notInUse()
+		}
+	}
+	return a
+}
+
+// logInAsAdmin makes a login of the first admin the latest. It creates none that is not needed or cannot be saved: a
+// user has a limited number of logins, so a job that runs again and again would end those of people. A restored cluster
+// also accepts the logins of the original one, but those lead to the original's addresses.
+func logInAsAdmin(ctx context.Context, cluster *node.Initialized) (profile.Login, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	if logins := profile.Logins(); len(logins) > 0 && logins[0].Identity().Name == firstAdmin && accepts(ctx, cluster.Address, logins[0].File) {
-		return logins[0].File, nil
+	for _, l := range profile.Logins() {
+		if l.Identity().Name == firstAdmin && target.HasAddress(l, cluster.Address) {
+			if accepts(ctx, cluster.Address, l.File) {
+				return l, profile.UseLogin(l)
+			}
+			break
+		}
 	}
 	dir, err := profile.MakeLoginDir()
 	if err != nil {
-		return "", err
+		return profile.Login{}, err
 	}
 	credentials, err := cluster.Login(ctx, firstAdmin)
 	if err != nil {
-		return "", err
+		return profile.Login{}, err
 	}
-	login, err := profile.SaveLogin(dir, credentials, time.Now())
-	if err != nil {
-		return "", err
-	}
-	return login.File, nil
+	return profile.SaveLogin(dir, credentials, time.Now())
 }
 
 // accepts reports whether the member at an address knows the user in a credentials file.

@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -23,7 +24,7 @@ var login = &command.Command{
 	Example:      "kv login 10.0.0.1:8080 -token kvu1.…",
 	MoreExamples: []string{"kv login db1:8080 -token kvu1.… -timeout 30s"},
 	New: func(f *flag.FlagSet) command.Run {
-		token := f.String("token", "", "log in with `TOKEN`; $KV_TOKEN")
+		token := f.String("token", "", "log in with `TOKEN`; $KV_TOKEN, which other users cannot see")
 		var o options
 		o.defineTimeout(f)
 		return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
@@ -31,18 +32,62 @@ var login = &command.Command{
 			if token == "" {
 				return nil, command.Misuse("-token is missing")
 			}
+			addr, err := target.Arguments(args)
+			if err != nil {
+				return nil, err
+			}
 			dir, err := profile.MakeLoginDir() // before the token is used up
 			if err != nil {
 				return nil, fmt.Errorf("cannot save a login, so the token was not used: %w", err)
 			}
-			l, err := target.LogIn(ctx, dir, target.Addresses(args...), token, o.timeout)
+			l, err := target.LogIn(ctx, dir, target.Addresses(addr), token, o.timeout)
 			if err != nil {
 				return nil, err
 			}
-			return sentence(fmt.Sprintf("OK  logged in as %s. The credentials are in %s", l, l.File)), nil
+			return describeLogin(ctx, l), nil
 		}
 	},
 }
+
+// savedLogin is a login that a command has saved.
+type savedLogin struct {
+	Login       string `json:"login"`
+	User        string `json:"user"`
+	Address     string `json:"address"`
+	Credentials string `json:"credentials"`
+	// InUse means that commands which name no cluster use the login.
+	InUse bool `json:"in_use"`
+}
+
+func describeLogin(ctx context.Context, l profile.Login) savedLogin {
+	return savedLogin{l.Name, l.Identity().Name, command.First(l.Addresses), l.File, target.IsDefault(ctx, l)}
+}
+
+// notInUse says how to use a login that is not InUse.
+func (l savedLogin) notInUse() string {
+	return fmt.Sprintf("The credentials of %s are saved, but %s comes first. To use them, add -context %s",
+		l.User, cmp.Or(target.Overriding(), "another choice"), words.ShellWord(l.Login))
+}
+
+// short describes the login without its file.
+func (l savedLogin) short() string {
+	if !l.InUse {
+		return l.notInUse()
+	}
+	return "You are logged in as " + l.User + ". Commands without an address now use this cluster."
+}
+
+// Text implements print.Texter.
+func (l savedLogin) Text() string {
+	if !l.InUse {
+		return print.Visible("OK  " + l.notInUse())
+	}
+	const text = "OK  logged in as %s at %s. The credentials are in %s"
+	return print.Visible(fmt.Sprintf(text, l.User, l.Address, l.Credentials))
+}
+
+// Plain implements print.Plainer.
+func (l savedLogin) Plain() string { return l.Text() }
 
 var logout = &command.Command{
 	Name: "logout", Help: "Delete the credentials of the latest login.", Example: "kv logout", Asks: true,
@@ -62,13 +107,28 @@ var logout = &command.Command{
 			if removed, err := removeLogin(ctx, env, logins[0], *yes); !removed {
 				return command.Unchanged, err
 			}
-			if len(logins) > 1 {
-				return sentence(fmt.Sprintf("OK  logged out %s. You are now %s.", logins[0], logins[1])), nil
+			answer := loggedOut{Login: logins[0].Name, text: fmt.Sprint("OK  logged out ", logins[0])}
+			if len(logins) > 1 && target.IsDefault(ctx, logins[1]) {
+				answer.InUse = logins[1].Name
+				answer.text += fmt.Sprintf(". You are now %s.", logins[1])
 			}
-			return sentence(fmt.Sprintf("OK  logged out %s", logins[0])), nil
+			return answer, nil
 		}
 	},
 }
+
+// loggedOut is the answer of `kv logout`.
+type loggedOut struct {
+	Login string `json:"login"`
+	InUse string `json:"login_in_use" print:"null"`
+	text  string
+}
+
+// Text implements print.Texter.
+func (l loggedOut) Text() string { return print.Visible(l.text) }
+
+// Plain implements print.Plainer.
+func (l loggedOut) Plain() string { return l.Text() }
 
 // removeLogin deletes the credentials of a login, unless a person declines.
 func removeLogin(ctx context.Context, env *command.Env, l profile.Login, yes bool) (removed bool, err error) {
@@ -101,9 +161,3 @@ func isOnlyAdmin(ctx context.Context, l profile.Login) bool {
 	}
 	return own && logins == 1
 }
-
-// sentence is an answer like a string, but a terminal shows it broken between words.
-type sentence string
-
-// View returns the answer for a person.
-func (s sentence) View() any { return print.Prose(print.Visible(string(s))) }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"strings"
 
 	"kv/client/backup"
 	"kv/cmd/kv/internal/target"
@@ -27,16 +26,16 @@ var migrate = &command.Command{
 		"kv migrate localhost:2379 -credentials admin.pem -timeout 1m",
 	},
 	New: func(f *flag.FlagSet) command.Run {
-		from, to := target.Target{Foreign: true}, target.Target{}
+		from, to := target.Target{Foreign: true}, target.Target{Waits: true}
 		var o options
-		f.StringVar(&to.Addr, "addr", "", "copy to the members at `HOST:PORT,…` (default: $KV_ADDR, the latest login, or localhost:8080)")
+		to.DefineAddr(f, "copy to")
 		to.DefineCredentials(f)
 		from.DefineEtcd(f)
 		o.defineTimeout(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			from.Addr = strings.Join(args, ",")
-			if len(target.Addresses(from.Addr)) == 0 {
-				return nil, command.Misuse("ETCD_ADDRESS is empty")
+			var err error
+			if from.Addr, err = target.Arguments(args); err != nil {
+				return nil, err
 			}
 			source, err := from.During(ctx).Dial(o.timeout, streams{err: os.Stderr}.remarks())
 			if err != nil {

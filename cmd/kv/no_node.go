@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,7 +20,10 @@ import (
 
 // noNodeAdvice is script.Connection.NoNode for a cluster. useOther says how to use the member at the address %s.
 func noNodeAdvice(cluster target.Cluster, useOther string) string {
-	if len(cluster.Addresses) != 1 || !refusesLocally(cluster.Addresses[0]) {
+	if len(cluster.Addresses) != 1 && cluster.Login == "" {
+		return ""
+	}
+	if slices.ContainsFunc(cluster.Addresses, func(a string) bool { return !refusesLocally(a) }) {
 		return ""
 	}
 	other := slip.RunningMember()

@@ -48,7 +48,7 @@ type nodeFlags struct {
 	console      *console.Console // nil unless the output is for a person
 	waitsForJoin bool             // the person was told that the node waits for `join`
 	firstToken   string           // for the second member of a secured cluster that this start has created
-	loggedIn     bool             // this start has logged the user in as an admin
+	login        *savedLogin      // that this start has saved for the first admin, or nil
 
 	opened  atomic.Pointer[node.Node] // nil while the data is loaded
 	removal atomic.Pointer[error]     // see waitsAfter
@@ -152,13 +152,17 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &n.stopTimeout, "stop-timeout", "when stopping, wait up to `TIME` to transfer leadership (default 5s)", command.Duration)
 	// The last value wins, so that KV_FLAGS and the chart's extraArgs can override the flags before them.
 	f.VisitAll(func(defined *flag.Flag) { command.Allow(f, command.Repeated, defined.Name) })
-	command.Allow(f, command.Empty, "extra-hosts")
+	command.Allow(f, command.Empty, "extra-hosts", "token") // see prepare
 }
 
 // prepare completes the flags in f from the environment, and refuses those that contradict each other.
 func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 	if err := n.readEnvironment(f); err != nil {
 		return err
+	}
+	noJoin := command.Given(f, "join") && len(target.Split(n.join)) == 0
+	if noJoin || (command.Given(f, "peers") && len(n.cfg.Peers) == 0) {
+		return command.Misuse("-join and -peers need addresses, such as db1:8080,db2:8080")
 	}
 	if strings.Contains(n.join, "unix:/") || strings.Contains(n.join, "unixs:/") {
 		return command.Misuse("kv has no unix sockets; give -join a HOST:PORT, such as localhost:8080")
@@ -171,6 +175,10 @@ func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 			"`kv init` creates the cluster, and nodes join it by themselves")
 	}
 	n.advisor = n.newAdvisor(ctx, f)
+	// A member needs no token, so -token "$(kv token)" restarts it even while its cluster is down.
+	if command.Given(f, "token") && n.cfg.Token == "" && !n.advisor.WasMember() {
+		return command.Misuse("the value of -token is empty; get a token with `kv token`")
+	}
 	n.forPerson = n.isForPerson(ctx, f)
 	if n.forPerson {
 		n.advisor.Program = n.typedAs()
@@ -232,7 +240,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	defer flush()
 	timerslack.Raise()
 	limit := memory.SetLimit() // before the data is loaded
-	n.cfg.Logger, n.cfg.MemoryBytes = log, limit.Bytes
+	n.cfg.Logger, n.cfg.MemoryBytes, n.cfg.WrapListener = log, limit.Bytes, n.markIfOpen
 	if n.metricsAddr != "" { // before the data is loaded: a large store must not fail its liveness probe
 		server, err := n.serveMetrics()
 		if err != nil {

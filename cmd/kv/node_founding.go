@@ -9,15 +9,15 @@ import (
 )
 
 // completeFounding waits for the first writes of a node that has created its cluster. In a secured cluster, it then
-// creates the first token and user. The result is false if ctx or the node ends before those writes.
+// creates the first user. The result is false if ctx or the node ends before those writes.
 func (n *nodeFlags) completeFounding(ctx context.Context, founder *node.Node) bool {
 	err := awaitFirstWrites(ctx, founder)
 	isWritten, isSecured := err == nil, founder.CredentialsFile() != ""
 	if isSecured && isWritten {
 		err = n.welcome(ctx, founder)
 	}
-	if isSecured && err != nil { // a restart creates neither the token nor the user
-		n.cfg.Logger.Warn("cannot create the first token and user: run kv token and kv user add with -credentials",
+	if isSecured && err != nil { // a restart does not create the user
+		n.cfg.Logger.Warn("cannot create the first user: run kv user add with -credentials",
 			"credentials", founder.CredentialsFile(), "error", err)
 	}
 	return isWritten

@@ -69,8 +69,8 @@ func (n *nodeFlags) greetMember(member *node.Node) {
 		state = "has restarted in " + cluster
 	}
 	greeting := []console.Paragraph{n.introduce(member, state)}
-	if n.loggedIn {
-		greeting = append(greeting, console.Paragraph{Text: loggedInAsAdmin})
+	if n.login != nil {
+		greeting = append(greeting, console.Paragraph{Text: n.login.short()})
 	}
 	greeting = append(greeting, step("Open a shell:", n.asAdmin(member, "repl")...))
 	n.console.Greet(append(greeting, n.waysToGrow(member)...)...)
@@ -128,7 +128,7 @@ func (n *nodeFlags) addElsewhere(member *node.Node, token []string) []console.Pa
 		join = append(join, "-node-id NAME", "-tls-ca FILE", "-tls-cert FILE", "-tls-key FILE")
 	}
 	return []console.Paragraph{
-		step(text, append(join, "-token "+cmp.Or(n.firstToken, "TOKEN"))...),
+		step(text, slices.Insert(join, 0, "KV_TOKEN="+cmp.Or(n.firstToken, "TOKEN"))...),
 		step("A token admits one node within an hour. To get a new one, run here:", token...),
 	}
 }
@@ -136,7 +136,7 @@ func (n *nodeFlags) addElsewhere(member *node.Node, token []string) []console.Pa
 // asAdmin returns the parts of a command that acts as an admin at this node. The node's address follows subcommand.
 func (n *nodeFlags) asAdmin(member *node.Node, subcommand string) []string {
 	parts := []string{n.advisor.Program + " " + subcommand + " " + words.ShellWord(n.advisor.Address())}
-	if member.CredentialsFile() != "" && !n.loggedIn {
+	if member.CredentialsFile() != "" && (n.login == nil || !n.login.InUse) {
 		parts = append(parts, fileFlag("-credentials", member.CredentialsFile()))
 	}
 	return parts

@@ -132,11 +132,7 @@ func TestPrintedCommandsWork(t *testing.T) {
 			first.Wait(`^Add a node:`)
 			shell := printedCommand(first, "Open a shell:")
 			typeIn(t, dir, shell+" "+patiently+" -c 'put a 1'").Wait(`^OK`)
-			end := steadyLeader
-			if flags != "" {
-				end = `\)"?`
-			}
-			add := lastCommand(first, "Add a node:", end)
+			add := lastCommand(first, "Add a node:", steadyLeader)
 			second := typeNode(t, dir, add+" -stop-timeout 1ms")
 			second.Wait(`has joined`)
 			first.Wait(`made node-\d+ a voter`)

@@ -128,15 +128,11 @@ func TestPipeThatIsAlwaysServed(t *testing.T) {
 	app.prints(t, "red", "get apple -credentials", pipe())
 	app.with("KV_CREDENTIALS="+pipe()).prints(t, "words\napple", "completion tab get app")
 	app.kv(t, "lock l -credentials", pipe(), "-run", "kv get apple").expect(t, 0, "red")
-	added := app.kv(t, "context add lab", c.address, "-credentials", pipe())
-	added.expect(t, 0)
-	if strings.Contains(added.err, "warning") {
-		t.Errorf("a context with a named pipe gets a warning: %s", added.err)
-	}
+	app.kv(t, "context add lab", c.address, "-credentials", pipe()).expect(t, 0)
 	app.prints(t, "red", "get apple")
 	app.kv(t, "context list -o json").expect(t, 0, `"app"`)
 
-	// An unnamed pipe ends with the command, so a context with it is saved with a warning.
+	// An unnamed pipe ends with the command, so a context with it is refused.
 	for _, line := range []string{
 		"context add lab ADDR -credentials PIPE",
 		"context add lab ADDR -cacert FILE -cert FILE -key PIPE",
@@ -144,10 +140,10 @@ func TestPipeThatIsAlwaysServed(t *testing.T) {
 	} {
 		user := newAccount(t)
 		added := finish(t, substitute(t, kvCommand(t, user, c.words(line, substituted)...), c.pem))
-		if added.code != 0 || !strings.Contains(added.err, "warning: the context saves only the name "+substituted) {
+		if added.code != 2 || !strings.Contains(added.err, "a context saves only the name "+substituted) {
 			t.Errorf("%s: %v", line, added)
 		}
-		user.kv(t, "context list").expect(t, 0, "lab")
+		user.prints(t, "", "context list")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -16,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/slip"
 	"kv/cmd/kv/internal/target"
 	"kv/node"
@@ -71,6 +73,7 @@ func (s streams) playground() *command.Command {
 			"kv playground -run 'npm test' -chaos -like-etcd",
 			"kv playground -serve > kv.env",
 		},
+		Secret: func(line *command.Parsed) bool { return line.Flags["serve"] != "" }, // the link has a token
 		New: func(f *flag.FlagSet) command.Run {
 			p := &playgroundFlags{shellFlags: shellFlags{streams: s}}
 			p.define(f)
@@ -214,6 +217,8 @@ func (p *playgroundFlags) withCluster(ctx context.Context, use func(repl.Config)
 // tune changes the configuration of a node; 0 leaves its default.
 func (p *playgroundFlags) tune(c *node.Config) {
 	c.HeartbeatTimeout, c.SnapshotBytes, c.TrailingEntries = p.heartbeat, p.snapshotBytes, p.trailing
+	wrap := c.WrapListener
+	c.WrapListener = func(l net.Listener) net.Listener { return wrap(profile.MarkOwnNode(l)) }
 	if p.heartbeat != 0 {
 		c.StallTimeout = max(5*p.heartbeat, 2*time.Second)
 	}

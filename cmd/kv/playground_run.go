@@ -60,14 +60,18 @@ type variables struct {
 	Addresses  string `json:"KV_ADDR"`
 	Endpoints  string `json:"ETCD_ENDPOINTS"`
 	Playground string `json:"KV_PLAYGROUND"`
-	// These are nil unless -serve replaces a variable of its caller; see overrideEtcdctl.
+	// These are nil unless -serve replaces a variable of its caller; see overrideCaller.
+	Context          *string `json:"KV_CONTEXT,omitempty"`
 	EtcdctlEndpoints *string `json:"ETCDCTL_ENDPOINTS,omitempty"`
 	EtcdctlDiscovery *string `json:"ETCDCTL_DISCOVERY_SRV,omitempty"`
 }
 
-// overrideEtcdctl adds the variables with which the caller has pointed etcdctl to another cluster. It adds them only
-// then, because etcdctl refuses --endpoints beside ETCDCTL_ENDPOINTS.
-func (v *variables) overrideEtcdctl() {
+// overrideCaller adds the variables with which the caller has pointed kv or etcdctl to another cluster. It adds them
+// only then, because etcdctl refuses --endpoints beside ETCDCTL_ENDPOINTS.
+func (v *variables) overrideCaller() {
+	if os.Getenv("KV_CONTEXT") != "" {
+		v.Context = new(string)
+	}
 	discovers := os.Getenv("ETCDCTL_DISCOVERY_SRV") != ""
 	if discovers {
 		v.EtcdctlDiscovery = new(string)
@@ -79,6 +83,9 @@ func (v *variables) overrideEtcdctl() {
 
 func (v variables) environment() []string {
 	all := []string{"KV_ADDR=" + v.Addresses, "ETCD_ENDPOINTS=" + v.Endpoints, "KV_PLAYGROUND=" + v.Playground}
+	if v.Context != nil {
+		all = append(all, "KV_CONTEXT="+*v.Context)
+	}
 	if v.EtcdctlEndpoints != nil {
 		all = append(all, "ETCDCTL_ENDPOINTS="+*v.EtcdctlEndpoints)
 	}
@@ -159,7 +166,7 @@ func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v var
 
 // serve prints the variables, and waits for a signal.
 func serve(ctx context.Context, session *script.Session, v variables, signals <-chan os.Signal) error {
-	v.overrideEtcdctl()
+	v.overrideCaller()
 	if err := session.Out.Value(v, 0); err != nil {
 		return err
 	}

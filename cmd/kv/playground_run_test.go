@@ -58,7 +58,7 @@ func TestServeOverridesEtcdctl(t *testing.T) {
 		t.Setenv("ETCDCTL_ENDPOINTS", c.endpoints)
 		t.Setenv("ETCDCTL_DISCOVERY_SRV", c.discovery)
 		v := variables{Endpoints: endpoints}
-		v.overrideEtcdctl()
+		v.overrideCaller()
 		if got := strings.Join(v.environment()[3:], " "); got != c.want {
 			t.Errorf("%+v: the added variables are %q", c, got)
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -20,7 +19,7 @@ import (
 )
 
 func securityFlags(f *flag.FlagSet, c *node.Config) {
-	f.StringVar(&c.Token, "token", "", "join a secured cluster with `TOKEN`; $KV_TOKEN")
+	f.StringVar(&c.Token, "token", "", "join a secured cluster with `TOKEN`; $KV_TOKEN, which other users cannot see")
 	f.StringVar(&c.SecretFile, "secret", "", "with -peers, secure the cluster with the secret in `FILE`; $KV_SECRET_FILE")
 	f.BoolVar(&c.Secure, "secure", false, "with -bootstrap, secure the cluster even on loopback")
 	f.BoolVar(&c.AllowAnyone, "insecure-allow-anyone", false, "run an open cluster beyond loopback: anyone who reaches it can read and change all data")
@@ -33,7 +32,16 @@ func securityFlags(f *flag.FlagSet, c *node.Config) {
 // firstAdmin is the user who is added with a secured cluster.
 const firstAdmin = "admin"
 
-const loggedInAsAdmin = "You are logged in as " + firstAdmin + ". Commands without an address now use this cluster."
+// markIfOpen lets the user's commands reach an open node that the user has started, also at the address of a login.
+// A restarted member gets the mark even if it is secured, which has no effect.
+func (n *nodeFlags) markIfOpen(l net.Listener) net.Listener {
+	c := n.cfg
+	isSecured := c.Secure || c.SecretFile != "" || c.Token != "" || c.TLS.CA != ""
+	if isSecured || (!target.IsLoopback(l.Addr().String()) && !c.AllowAnyone) {
+		return l
+	}
+	return profile.MarkOwnNode(l)
+}
 
 // localAddress returns where a new node listens for clients. Behind port mapping, the node's own machine may not
 // reach the advertised address.
@@ -45,13 +53,9 @@ func (n *nodeFlags) localAddress() string {
 	return net.JoinHostPort(host, strconv.Itoa(cmp.Or(n.cfg.KVPort, node.DefaultKVPort)))
 }
 
-// welcome logs the founder of a secured cluster in, and prints the command for the next member.
+// welcome logs the founder of a secured cluster in, and says how to add the next member. Only a person at a terminal
+// gets a token for that: any other output may be a log, and whoever has the token can get all data and the CA's key.
 func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
-	out := n.out
-	if n.console != nil { // the greeting says all this
-		out = io.Discard
-		defer n.console.HideAudit()()
-	}
 	addresses := []string{member.KVAddress()}
 	if n.cfg.Advertise != "" {
 		addresses[0] = n.localAddress()
@@ -61,30 +65,46 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 		return err
 	}
 	defer c.Close()
-	token, err := c.CreateToken(ctx, client.TokenRequest{})
+	if n.console != nil { // the greeting says the rest
+		defer n.console.HideAudit()()
+		if n.firstToken, err = c.CreateToken(ctx, client.TokenRequest{}); err != nil {
+			return err
+		}
+		return n.logIn(ctx, c, addresses)
+	}
+	if err := n.logIn(ctx, c, addresses); err != nil {
+		return err
+	}
+	access := "-addr " + print.ShellAddress(addresses[0])
+	if n.login == nil {
+		access += " -credentials " + words.ShellWord(member.CredentialsFile())
+		fmt.Fprintln(n.out, "To act as an admin, pass "+access)
+	} else {
+		access = "-context " + words.ShellWord(n.login.Login)
+		fmt.Fprintln(n.out, n.login.short())
+	}
+	fmt.Fprintf(n.out, "The cluster is secured. To add a member, get a token and the member's command with:\n"+
+		"  kv token %s -o table\n", access)
+	return nil
+}
+
+// logIn adds the first admin, and saves a login. It does neither if no login can be saved, as in a service.
+func (n *nodeFlags) logIn(ctx context.Context, founder *client.Client, addresses []string) error {
+	dir, err := profile.MakeLoginDir()
+	if err != nil || n.cfg.TLS.CA != "" {
+		return nil
+	}
+	if err := founder.AddUser(ctx, firstAdmin, client.Grants{Admin: true}); err != nil {
+		return err
+	}
+	token, err := founder.CreateToken(ctx, client.TokenRequest{User: firstAdmin})
 	if err != nil {
 		return err
 	}
-	n.firstToken = token
-	fmt.Fprintf(out, "The cluster is secured. "+
-		"Start the next member within an hour, and get more tokens with `kv token`:\n"+
-		"  kv node -host HOST -join %s -token %s\n", print.ShellAddress(member.KVAddress()), token)
-	dir, err := profile.MakeLoginDir()
-	if err != nil || n.cfg.TLS.CA != "" { // a service has no home directory
-		fmt.Fprintf(out, "To act as an admin, pass -addr %s -credentials %s\n",
-			print.ShellAddress(addresses[0]), words.ShellWord(member.CredentialsFile()))
-		return nil
-	}
-	if err := c.AddUser(ctx, firstAdmin, client.Grants{Admin: true}); err != nil {
+	saved, err := target.LogIn(ctx, dir, addresses, token, 0)
+	if err != nil {
 		return err
 	}
-	if token, err = c.CreateToken(ctx, client.TokenRequest{User: firstAdmin}); err != nil {
-		return err
-	}
-	if _, err := target.LogIn(ctx, dir, addresses, token, 0); err != nil {
-		return err
-	}
-	n.loggedIn = true
-	fmt.Fprintln(out, loggedInAsAdmin)
+	n.login = new(describeLogin(ctx, saved))
 	return nil
 }

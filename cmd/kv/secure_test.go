@@ -22,6 +22,9 @@ type account []string
 
 func newAccount(t *testing.T) account { return account{"XDG_CONFIG_HOME=" + t.TempDir()} }
 
+// config returns the configuration directory.
+func (a account) config() string { return strings.TrimPrefix(a[len(a)-1], "XDG_CONFIG_HOME=") }
+
 func (a account) with(variable string) account { return append(account{variable}, a...) }
 
 // withKV returns the account with a PATH in which `kv` is this program.
@@ -50,12 +53,25 @@ func (a account) bootstrap(t *testing.T, flags ...string) *member {
 	return m
 }
 
-// suggested returns the arguments of the command with a token that a text suggests.
+// suggested returns the arguments of the command with a token that a text suggests, with the token as a flag.
 func suggested(t *testing.T, text string) string {
 	t.Helper()
-	match := regexp.MustCompile(`(?m)^ *kv (.* -token \S+)$`).FindStringSubmatch(text)
+	if match := regexp.MustCompile(`(?m)^KV_TOKEN=(\S+) kv (.*)$`).FindStringSubmatch(text); match != nil {
+		return match[2] + " -token " + match[1]
+	}
+	match := regexp.MustCompile(`(?m)^kv (.* -token \S+)$`).FindStringSubmatch(text)
+	if match == nil || runtime.GOOS != "windows" {
+		t.Fatalf("no command that keeps its token from other users in %q", text)
+	}
+	return match[1]
+}
+
+// tokenCommand returns the arguments of the `kv token` that the log of a founder suggests.
+func (m *member) tokenCommand(t *testing.T) string {
+	t.Helper()
+	match := regexp.MustCompile(`(?m)^  kv (token .*)$`).FindStringSubmatch(m.text())
 	if match == nil {
-		t.Fatalf("no command with a token in %q", text)
+		t.Fatalf("no kv token in %q", m.text())
 	}
 	return match[1]
 }
@@ -65,7 +81,7 @@ func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	admin, alice, program := newAccount(t), newAccount(t), newAccount(t)
 	n1, n2 := admin.bootstrap(t, steadyLeader), newMember(t, "n2")
-	join := strings.Replace(suggested(t, n1.text()), "-host HOST", "-host 127.0.0.1", 1)
+	join := strings.Replace(suggested(t, admin.kv(t, n1.tokenCommand(t)).out), "-host HOST", "-host 127.0.0.1", 1)
 	n2.start(t, n2.environment(), append(strings.Fields(join)[1:], steadyLeader)...)
 	n2.waitWritten(t, "n2 is a member")
 	login := suggested(t, admin.kv(t, "user add alice -read shared/ -write app/ -o table").out)
@@ -91,7 +107,7 @@ func TestSecuredCluster(t *testing.T) {
 
 	// The founder's login learns the address of n2.
 	admin.kv(t, "members").expect(t, 0)
-	logins, _ := filepath.Glob(filepath.Join(strings.TrimPrefix(admin[0], "XDG_CONFIG_HOME="), "kv", "credentials", "*.pem"))
+	logins, _ := filepath.Glob(filepath.Join(admin.config(), "kv", "credentials", "*.pem"))
 	if c, err := pki.ReadCredentials(logins[0]); err != nil || len(c.Addresses) != 2 {
 		t.Errorf("the login does not have two addresses: %v", err)
 	}
@@ -114,7 +130,14 @@ func TestUserCommands(t *testing.T) {
 	admin.kv(t, "token eve").expect(t, print.ExitNotFound)
 	admin.kv(t, "token", "").expect(t, 2, "USER is missing")
 	admin.kv(t, "token").expect(t, 0, "kvm1.")
-	admin.prints(t, "bob", "completion words user set b")
+	admin.prints(t, "words\nbob", "completion tab user set b")
+
+	for _, verb := range []string{"add eve", "set bob"} {
+		admin.kv(t, "user "+verb+" -read a/ -write", "").expect(t, 2, "write all keys", "add -y")
+	}
+	admin.kv(t, "user list").expect(t, 0, "old/")
+	admin.prints(t, `{"name":"bob","done":"set","grants":[{"allows":"read","prefix":""}]}`,
+		"user set bob -y -o json -read", "")
 
 	admin.kv(t, "user set bob -read bench/ -write bench/").expect(t, 0)
 	admin.kv(t, "user list").expect(t, 0, "admin", "bob", "bench/")
@@ -154,7 +177,7 @@ func TestSeveralLogins(t *testing.T) {
 }
 
 // The test has the node's port at first, and hangs up on the handshake by which kv looks for a login.
-func TestCommandBeforeItsNodeNamesTheLogin(t *testing.T) {
+func TestCommandBeforeItsNodeUsesTheLogin(t *testing.T) {
 	t.Parallel()
 	me := newAccount(t)
 	n1 := me.bootstrap(t)
@@ -171,21 +194,16 @@ func TestCommandBeforeItsNodeNamesTheLogin(t *testing.T) {
 	must(t, handshake.Close())
 	n1.start(t, nil)
 
-	r, login := wait(), "admin@"+n1.address()
-	r.expect(t, 1, "Repeat the command", "-context "+login)
-	if strings.Contains(r.err, "token") {
-		t.Errorf("the error advises a token: %s", r.err)
-	}
-	me.kv(t, "put color blue -timeout 1m").expect(t, 0)
-	me.prints(t, "blue", "get color -timeout 1m -context", login)
+	wait().expect(t, 0)
+	me.prints(t, "blue", "get color -timeout 1m")
 }
 
 // TestBootstrapBehindPortMapping advertises an address that the node's own machine cannot reach.
 func TestBootstrapBehindPortMapping(t *testing.T) {
 	t.Parallel()
 	admin, outside := newAccount(t), fmt.Sprint("127.0.0.1:", freePort(t))
-	admin.bootstrap(t, "-advertise", outside).waitWritten(t, "-join "+outside)
-	admin.kv(t, "token -o table").expect(t, 0, "-join "+outside)
+	n1 := admin.bootstrap(t, "-advertise", outside)
+	admin.kv(t, n1.tokenCommand(t)).expect(t, 0, "-join "+outside)
 }
 
 func TestOpenNodeStaysOnLoopback(t *testing.T) {

@@ -79,7 +79,7 @@ func TestSingleCommands(t *testing.T) {
 	}{
 		{"-addr=ADDR get single", 0, "-5 'x\n", ""},
 		{"get single --addr ADDR -raw", 0, "-5 'x", ""},
-		{"-o json -addr ADDR leader", 0, `{"name":"n`, ""},
+		{"-o json -addr ADDR leader", 0, `{"leader":"n`, ""},
 		{"get nope -addr ADDR", 3, "", "not found"},
 		{"put -addr ADDR", 2, "", "KEY is missing"},
 		{"pt a 1 -addr ADDR", 2, "", "did you mean put?"},
@@ -139,7 +139,7 @@ func TestHelp(t *testing.T) {
 		{"help nope", 2, []string{`"nope"`}},
 		{"-version", 0, []string{"kv "}},
 		{"version -v", 0, []string{"kv 0.", "commit ", "go1.", "protocol version 4", "data format 7"}},
-		{"-addr localhost:1 -o json version", 0, []string{`"kv `}},
+		{"-addr localhost:1 -o json version", 0, []string{`{"version":"`}},
 		{"help node", 0, []string{"-bootstrap", "-join", "$KV_PORT (default 8080)", "$RAFT_PORT (default 9090)", "$DATA_DIR", "$NODE_ID"}},
 		{"node -h", 0, []string{"-bootstrap"}},
 		{"repl --help", 0, []string{"-color", "KV_ADDR"}},

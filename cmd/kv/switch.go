@@ -21,7 +21,7 @@ var noteOwnEndpoints sync.Once
 // connectionTo returns the connection of a session that uses a client of a cluster.
 func connectionTo(cluster target.Cluster, c *client.Client) script.Connection {
 	return script.Connection{
-		Client: c, Name: cluster.Name(), NoLogin: cluster.MissedLogin,
+		Client: c, Name: cluster.Name(),
 		NoNode: func() string { return noNodeAdvice(cluster, "run `kv repl %s`.") },
 		Variables: func(inherit bool) []string {
 			if own := target.OwnEndpoints(); inherit && own != "" {

@@ -140,6 +140,10 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 		}
 		return s.Value(args[0])
 	}
+	if s.Single { // notAKey has shown the line with `put`, which a usage error would repeat
+		const text = "nothing was stored: a variable lasts only in the shell or in a script, and put stores a key"
+		return nil, &command.ScriptError{ExitCode: print.ExitUsage, Text: text}
+	}
 	text, isCommand := strings.CutPrefix(args[1], "=")
 	if !isCommand {
 		text = "echo -- " + text

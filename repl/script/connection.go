@@ -18,8 +18,6 @@ type Connection struct {
 	// NoNode returns how to start a node if none runs at the cluster's address on this machine, and otherwise "". It is
 	// the advice for a typed command that reaches no member. It may be nil.
 	NoNode func() string
-	// NoLogin returns the advice for a command that lacks credentials, or "" for the usual advice. It may be nil.
-	NoLogin func() string
 }
 
 func (c Connection) variables(inherit bool) []string {
@@ -27,7 +25,7 @@ func (c Connection) variables(inherit bool) []string {
 	case c.Variables != nil:
 		return c.Variables(inherit)
 	case inherit && c.Client != nil:
-		return []string{"KV_ADDR=" + strings.Join(c.Client.Addresses(), ",")}
+		return []string{"KV_ADDR=" + strings.Join(c.Client.Addresses(), ","), "KV_CONTEXT"}
 	}
 	return nil
 }

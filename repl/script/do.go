@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/lang/advice"
 	"kv/repl/internal/session/background"
@@ -53,9 +52,6 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	defer observed.End(result) // what the observers print follows the error
 	if stopped := new(command.ScriptError); errors.As(err, &stopped) && stopped.Exit {
 		return stopped.ExitCode, true
-	}
-	if noLogin := s.Connection().NoLogin; noLogin != nil && errors.Is(err, kverr.ErrUnauthenticated) {
-		err = kverr.Advise(err, noLogin())
 	}
 	return s.conclude(err, st.Line, c.format), false
 }

@@ -30,7 +30,6 @@ type Context struct {
 	Addresses []string `json:"addresses"`
 	TLSFiles
 	Output print.Format `json:"output,omitempty"`
-	Prompt string       `json:"prompt,omitempty"` // has no effect
 	// Credentials is the path of a credentials file, which may be that of a login; "" for none.
 	Credentials string `json:"credentials,omitempty"`
 	// Secret is the path of the nodes' secret; "" for none.
@@ -77,8 +76,7 @@ func (c *Contexts) Find(name string) (Context, error) {
 }
 
 // Chosen returns when the current context was chosen, which a second file records. The release with protocol 1 wrote no
-// such file, and Chosen returns false. Its choice does not count: the release with protocol 2 ignored contexts, and
-// scripts for that one must not begin to write to another cluster.
+// such file, and Chosen returns false. The next release ignored contexts, so the user may have forgotten that choice.
 func (c *Contexts) Chosen() (at time.Time, chosen bool, err error) {
 	name, err := owner.ReadFile(c.choiceFile())
 	if err != nil && isAbsent(c.choiceFile()) {

@@ -53,7 +53,7 @@ func TestExistingFile(t *testing.T) {
 	const text = `{"current":"old","contexts":{"old":{"addresses":["a:1"],"ca":"/ca","server_name":"db","output":"json","prompt":"$ "}}}` + "\n"
 	expect(t, errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)), "old", false, 1)
 	expect(t, UseContext("old"), "old", true, 1)
-	if got, _ := os.ReadFile(file); string(got) != text {
+	if got, _ := os.ReadFile(file); string(got) != strings.Replace(text, `,"prompt":"$ "`, "", 1) {
 		t.Errorf("the file has become %s", got)
 	}
 

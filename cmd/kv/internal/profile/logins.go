@@ -3,6 +3,7 @@
 package profile
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/url"
 	"os"
@@ -54,13 +55,29 @@ func MakeLoginDir() (string, error) {
 	return dir, trial.Sync() // some file systems report a full disk only now
 }
 
-// SaveLogin saves credentials in the directory from MakeLoginDir. Many clusters have the same name, so the name of the
-// file has a part of the CA's fingerprint, too.
+// SaveLogin saves credentials in the directory from MakeLoginDir, and returns the login with its name. They replace the
+// user's login to the same cluster. Many clusters have the same name, and a restored cluster also has the CA of the
+// original one, so the name of the file has a part of the CA's fingerprint and the first address.
 func SaveLogin(dir string, c *pki.Credentials, at time.Time) (Login, error) {
-	ca := c.CAs[0]
-	name := fmt.Sprintf("%.64s-%.16s-%s.pem", url.PathEscape(ca.Subject.CommonName), pki.Fingerprint(ca.PublicKey), c.Identity().Name)
-	l := Login{Credentials: c, File: filepath.Join(dir, name), At: at}
-	return l, c.Write(l.File, l.At)
+	ca, user := c.CAs[0], c.Identity().Name
+	file := filepath.Join(dir, fmt.Sprintf("%.64s-%.16s-%s-%.4x.pem", url.PathEscape(ca.Subject.CommonName),
+		pki.Fingerprint(ca.PublicKey), user, sha256.Sum256([]byte(command.First(c.Addresses)))))
+	isNew := func(address string) bool { return slices.Contains(c.Addresses, address) }
+	for _, old := range Logins() {
+		if old.CAs[0].Equal(ca) && old.Identity().Name == user && slices.ContainsFunc(old.Addresses, isNew) {
+			file = old.File
+			break
+		}
+	}
+	if err := c.Write(file, at); err != nil {
+		return Login{}, err
+	}
+	for _, l := range Logins() {
+		if l.File == file {
+			return l, nil
+		}
+	}
+	return Login{}, fmt.Errorf("cannot read the new login in %s", file)
 }
 
 // Logins returns the logins that can be read, the latest first.

@@ -77,7 +77,8 @@ func (a *Advisor) show(l Line) string { return a.showFor(l, inspect(l.DataDir)) 
 func (a *Advisor) showFor(l Line, dir directory) string {
 	var variables, flags []string
 	set := func(variable, flag, value string) {
-		if l.AsFlags || runtime.GOOS == "windows" {
+		isSecret := flag == "-token" // other users can read the arguments of a process
+		if (l.AsFlags && !isSecret) || runtime.GOOS == "windows" {
 			flags = append(flags, flag, value)
 		} else {
 			variables = append(variables, variable+"="+value)
@@ -102,7 +103,8 @@ func (a *Advisor) showFor(l Line, dir directory) string {
 	access, secured := a.access(l.Join)
 	if l.Join != "" && (l.HasToken || secured) && !dir.isMember() {
 		if !secured && a.joinsOtherMachine() { // nobody is logged in on a new machine, so `kv token` would fail
-			flags, note = append(flags, "-token", "TOKEN"), "\nTOKEN is the same token as before."
+			set("KV_TOKEN", "-token", "TOKEN")
+			note = "\nTOKEN is the same token as before."
 		} else {
 			set("KV_TOKEN", "-token", `"$(`+a.Program+" token "+access+`)"`)
 		}

@@ -72,9 +72,10 @@ func (a *Advisor) NextNode(exposed bool, token []string) []string {
 	}
 	parts = append(parts, a.SharedFlags()...)
 	if token != nil {
-		// With the quotes, the same command restarts the member while the cluster is down and gives no token.
-		parts = slices.Concat(parts, []string{`-token "$(` + token[0]}, token[1:])
-		parts[len(parts)-1] += `)"`
+		// Other users can read the arguments of a process, but not its variables.
+		variable := slices.Concat([]string{`KV_TOKEN="$(` + token[0]}, token[1:])
+		variable[len(variable)-1] += `)"`
+		parts = append(variable, parts...)
 	}
 	return parts
 }

@@ -42,6 +42,8 @@ type Cluster struct {
 	notice string
 	warn   io.Writer // nil for no warnings
 
+	isOnCommandLine bool // the addresses are
+
 	renewalTimedOut *atomic.Bool // set by Dial; nil unless Resolve has chosen a credentials file
 }
 

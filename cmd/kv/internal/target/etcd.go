@@ -50,7 +50,7 @@ func (t Target) loadTLS(files profile.TLSFiles) (*tls.Config, error) {
 // speaks TLS. If it does not, they are for another server, and so is their password; that of -user then needs http.
 func (t Target) secureAsEtcd(c *Cluster) error {
 	addresses, timeout := c.Addresses, c.Timeout
-	given, files := cmp.Or(t.Addr, os.Getenv("KV_ADDR")), t.tls
+	given, files := t.Addr, t.tls
 	secure := strings.Contains(given, "https://") || t.hasTLSFiles() || t.etcd.skipVerify
 	skipVerify, _ := strconv.ParseBool(t.variable("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // anything else is false
 	variables := profile.TLSFiles{CA: t.variable("ETCDCTL_CACERT"), Cert: t.variable("ETCDCTL_CERT"), Key: t.variable("ETCDCTL_KEY")}

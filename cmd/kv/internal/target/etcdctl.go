@@ -48,7 +48,8 @@ func (a access) leaveEtcdctlAlone(fields url.Values) {
 func PlaygroundEnvironment(endpoints string) []string {
 	kept := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
-		return slices.Contains(accessVariables, name) || strings.HasPrefix(name, "ETCDCTL_DISCOVERY_SRV")
+		return name == "KV_CONTEXT" || slices.Contains(accessVariables, name) ||
+			strings.HasPrefix(name, "ETCDCTL_DISCOVERY_SRV")
 	})
 	fields := url.Values{"endpoints": {endpoints}}
 	return append(kept, "ETCDCTL_ENDPOINTS="+endpoints, parentVariable+"="+fields.Encode())

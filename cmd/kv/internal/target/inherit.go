@@ -3,7 +3,6 @@ package target
 import (
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/url"
@@ -11,8 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"kv/repl/print"
 )
 
 // A program that the shell starts finds the cluster in the usual variables of kv and etcdctl. For a kv among them,
@@ -89,14 +86,12 @@ func (t Target) variable(name string) string {
 	return os.Getenv(name)
 }
 
-// warnOfScript writes a warning if this process stands behind | in a script, and has not been told of the script's cluster.
-func (t Target) warnOfScript(chosen []string, warn io.Writer) {
-	script := Addresses(parent().Get("script"))
-	if len(script) == 0 || t.named() || parent().Get("env") != namingVariables() || overlap(chosen, script) {
-		return
+// scriptAddresses returns sources.script.
+func scriptAddresses() []string {
+	if parent().Get("env") != namingVariables() {
+		return nil
 	}
-	fmt.Fprintf(warn, "warning: this kv uses the cluster at %s, not that of the script at %s; choose one with -addr or -context\n",
-		print.Visible(chosen[0]), print.Visible(script[0]))
+	return Addresses(parent().Get("script"))
 }
 
 // overlap reports whether two lists have an address in common. All names of loopback count as one.
@@ -137,7 +132,7 @@ func (c Cluster) Variables(members []string, inherit bool) []string {
 	values := url.Values{"addr": {addr}, "server-name": {c.Target.tls.ServerName}}
 	// etcd's clients do not notice if a member advertises the address of another cluster, so they get those that were given.
 	endpoints := scheme + strings.Join(c.Addresses, ","+scheme)
-	all := []string{"KV_ADDR=" + addr, "ETCD_ENDPOINTS=" + endpoints}
+	all := []string{"KV_ADDR=" + addr, "KV_CONTEXT", "ETCD_ENDPOINTS=" + endpoints}
 	leftAlone := OwnEndpoints() != ""
 	if leftAlone {
 		a.leaveEtcdctlAlone(values)

@@ -3,14 +3,13 @@ package target
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"kv/client"
-	"kv/proto/words"
+	"kv/cmd/kv/internal/profile"
 	"kv/repl/print"
 )
 
@@ -18,7 +17,7 @@ import (
 // the login's own, or one that `kv recover` has made from a copy: both accept the same credentials. The login learns
 // the members' addresses only in the first case. In the second, checkLogin says that it stays as it is.
 func (c Cluster) checkLogin(dialed *client.Client) {
-	if c.Login == "" || c.Context != "" || c.Target.Addr == "" || c.warn == nil {
+	if c.Login == "" || c.Context != "" || !c.isOnCommandLine || c.warn == nil {
 		return
 	}
 	known := dialed.Credentials().Addresses
@@ -61,16 +60,11 @@ func answersAtAny(ctx context.Context, dialed *client.Client, clusterID string, 
 	return slices.Contains(answers, true)
 }
 
-// MissedLogin returns the advice for a command that a node has refused, although its user is logged in; otherwise "".
-// On loopback, Choose takes a login only if a node shows the login's CA, so it takes none just before the node starts.
-func (c Cluster) MissedLogin() string {
-	if c.Credentials != "" {
-		return ""
-	}
-	now, _ := c.Target.Choose(c.Timeout, io.Discard) // a failure chooses no login
-	if now.Login == "" {
-		return ""
-	}
-	return "kv has not used your login, because the node did not answer at first. Repeat the command, " +
-		"or add -context " + words.ShellWord(now.Login) + " in place of any address."
+// HasAddress reports whether a login has an address.
+func HasAddress(l profile.Login, address string) bool { return overlap(l.Addresses, []string{address}) }
+
+// IsDefault reports whether a command that names no cluster uses a login, at the login's cluster.
+func IsDefault(ctx context.Context, l profile.Login) bool {
+	next, err := Target{}.During(ctx).Choose(0)
+	return err == nil && next.Credentials == l.File && overlap(next.Addresses, l.Addresses)
 }

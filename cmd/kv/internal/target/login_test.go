@@ -3,6 +3,7 @@ package target
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"kv/node/testsched"
 	"kv/proto/dial"
 	"kv/proto/pki"
+	"kv/repl/command"
 )
 
 // program is what has a port.
@@ -68,6 +70,7 @@ func (p program) start(t *testing.T, address string) {
 }
 
 // choose returns the choice for a command that names no cluster, and how long it took in virtual time.
+// A refusal has no addresses.
 func (p ports) choose(t *testing.T) (addresses []string, credentials string, took time.Duration) {
 	testsched.Virtual(t, func(t *testing.T) {
 		p.Network = testsched.TCP(t).Network
@@ -75,8 +78,10 @@ func (p ports) choose(t *testing.T) (addresses []string, credentials string, too
 			program.start(t, address)
 		}
 		began := time.Now()
-		c, err := Target{network: p}.Choose(0, io.Discard)
-		must(t, err)
+		c, err := Target{network: p}.Choose(0)
+		if !errors.As(err, new(*command.UsageError)) {
+			must(t, err)
+		}
 		addresses, credentials, took = c.Addresses, c.Credentials, time.Since(began)
 		time.Sleep(time.Minute) // the other handshakes end
 	})
@@ -98,12 +103,14 @@ func TestChoiceOfALoginsCluster(t *testing.T) {
 	}
 	check := func(first, second, third program) {
 		names := []string{first.name, second.name, third.name}
-		wantAddresses, wantFile := all[:1], ""
+		wantAddresses, wantFile := all[:1], login.File
 		switch {
-		case slices.Contains(names, "member"), slices.Contains(names, "silent"):
+		case slices.Contains(names, "member"), slices.Contains(names, "silent"), first.name == "nothing":
 			wantAddresses, wantFile = all, login.File
 		case first.name == "older login":
 			wantFile = older.File
+		case first.name == "open node", first.name == "web server":
+			wantAddresses, wantFile = nil, ""
 		}
 		mayWait := slices.Contains(names, "silent") && !slices.Contains(names, "member")
 		for _, quickest := range all {

@@ -20,9 +20,6 @@ func (c Cluster) Notice() string { return c.notice }
 // IsSecured reports whether commands use credentials, a secret or TLS for the cluster.
 func (c Cluster) IsSecured() bool { return c.Credentials != "" || c.secret != "" || c.secure }
 
-// named reports whether the command line names a cluster.
-func (t Target) named() bool { return t.Addr != "" || t.Context != "" || t.Credentials != "" }
-
 // Overriding returns a variable that is set and comes before the current context and the latest login, "" if none is.
 func Overriding() string {
 	for _, name := range []string{"KV_ADDR", "KV_CONTEXT", "KV_CREDENTIALS"} {

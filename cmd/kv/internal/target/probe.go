@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"iter"
 	"net"
 	"os"
 	"time"
@@ -20,8 +21,8 @@ const defaultTimeout = 5 * time.Second
 // certificates. config may be nil. timeout is that of a command, and bounds the wait for DNS. patience bounds that for the
 // connection, and then that for the handshake.
 func ProbeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, bool) {
-	chain, speaks := probe(tcp, addresses, config, timeout, patience)
-	return chain, speaks == encrypted
+	a := firstAnswer((&prober{tcp: tcp, config: config, timeout: timeout, patience: patience}).ask(addresses))
+	return a.chain, a.speaks() == encrypted
 }
 
 // protocol is how a server has answered a handshake.
@@ -33,23 +34,6 @@ const (
 	encrypted
 )
 
-// probe is ProbeTLS, but tells a server without TLS from none.
-func probe(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, protocol) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	answers := offerHandshakes(ctx, tcp, addresses, config, timeout, patience)
-	for range addresses {
-		a := <-answers
-		alert, _ := errors.AsType[*net.OpError](a.err)
-		if a.chain != nil || (alert != nil && alert.Op == "remote error") {
-			return a.chain, encrypted
-		} else if errors.As(a.err, new(tls.RecordHeaderError)) {
-			return nil, plainText
-		}
-	}
-	return nil, noAnswer
-}
-
 // answer is the result of a handshake.
 type answer struct {
 	address  string
@@ -58,37 +42,107 @@ type answer struct {
 	err      error
 }
 
-// offerHandshakes returns a channel that gets one answer for each address. ProbeTLS describes the arguments.
-func offerHandshakes(
-	ctx context.Context, tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration,
-) <-chan answer {
-	handshake := func(address string) answer {
-		dialing, stop := context.WithTimeout(ctx, cmp.Or(timeout, defaultTimeout))
-		defer stop()
-		conn, err := tcp.Dial(dialing, address, patience)
-		if err != nil {
-			return answer{address: address, err: err}
-		}
-		defer conn.Close()
-		a := answer{address: address}
-		probe := cmp.Or(config, new(tls.Config)).Clone()
-		host, _, _ := net.SplitHostPort(address)
-		probe.ServerName = cmp.Or(probe.ServerName, host)
-		probe.InsecureSkipVerify, probe.NextProtos = true, []string{"h2"} // nothing is sent over it
-		probe.VerifyConnection = func(s tls.ConnectionState) error {
-			a.chain = s.PeerCertificates
-			return nil
-		}
-		_ = conn.SetDeadline(time.Now().Add(patience)) // the handshake has the error of a broken connection
-		secure := tls.Client(conn, probe)
-		defer secure.Close()
-		a.err = secure.HandshakeContext(ctx)
-		a.isSilent = errors.Is(a.err, os.ErrDeadlineExceeded)
-		return a
+// answers has one answer for each address, the quickest first.
+type answers = iter.Seq[answer]
+
+func (a answer) speaks() protocol {
+	alert, _ := errors.AsType[*net.OpError](a.err)
+	switch {
+	case a.chain != nil || (alert != nil && alert.Op == "remote error"):
+		return encrypted
+	case errors.As(a.err, new(tls.RecordHeaderError)):
+		return plainText
 	}
-	answers := make(chan answer, len(addresses))
-	for _, address := range addresses {
-		go func() { answers <- handshake(address) }()
+	return noAnswer
+}
+
+// firstAnswer returns the first answer that a server has given, or the zero answer.
+func firstAnswer(all answers) answer {
+	for a := range all {
+		if a.speaks() != noAnswer {
+			return a
+		}
 	}
-	return answers
+	return answer{}
+}
+
+// prober offers handshakes. ProbeTLS describes the fields.
+type prober struct {
+	tcp               *dial.TCP
+	config            *tls.Config
+	timeout, patience time.Duration
+
+	gaveUp bool // await has waited in vain
+}
+
+func (p *prober) ask(addresses []string) answers {
+	return func(yield func(answer) bool) {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		all := make(chan answer, len(addresses))
+		for _, address := range addresses {
+			go func() { all <- p.handshake(ctx, address) }()
+		}
+		for range addresses {
+			if !yield(<-all) {
+				return
+			}
+		}
+	}
+}
+
+// retryInterval is the time between two attempts of await.
+const retryInterval = 50 * time.Millisecond
+
+// await is ask, but tries again while no server runs at any address. It leaves out the addresses without a server.
+func (p *prober) await(ctx context.Context, addresses []string) answers {
+	return func(yield func(answer) bool) {
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.timeout, connectTimeout))
+		defer cancel()
+		for found := false; ; {
+			for a := range p.ask(addresses) {
+				if a.speaks() == noAnswer && !a.isSilent {
+					continue
+				}
+				found = true
+				if !yield(a) {
+					return
+				}
+			}
+			if found {
+				return
+			}
+			select {
+			case <-ctx.Done():
+				p.gaveUp = true
+				return
+			case <-time.After(retryInterval):
+			}
+		}
+	}
+}
+
+func (p *prober) handshake(ctx context.Context, address string) answer {
+	dialing, stop := context.WithTimeout(ctx, cmp.Or(p.timeout, defaultTimeout))
+	defer stop()
+	conn, err := p.tcp.Dial(dialing, address, p.patience)
+	if err != nil {
+		return answer{address: address, err: err}
+	}
+	defer conn.Close()
+	a := answer{address: address}
+	probe := cmp.Or(p.config, new(tls.Config)).Clone()
+	host, _, _ := net.SplitHostPort(address)
+	probe.ServerName = cmp.Or(probe.ServerName, host)
+	probe.InsecureSkipVerify, probe.NextProtos = true, []string{"h2"} // nothing is sent over it
+	probe.VerifyConnection = func(s tls.ConnectionState) error {
+		a.chain = s.PeerCertificates
+		return nil
+	}
+	_ = conn.SetDeadline(time.Now().Add(p.patience)) // the handshake has the error of a broken connection
+	secure := tls.Client(conn, probe)
+	defer secure.Close()
+	a.err = secure.HandshakeContext(ctx)
+	a.isSilent = errors.Is(a.err, os.ErrDeadlineExceeded)
+	return a
 }

@@ -89,7 +89,6 @@ func (s servers) Dial(_ context.Context, address string) (net.Conn, error) {
 
 func (s servers) resolve(t *testing.T, flags string) (Cluster, error) {
 	target, f := Target{network: s}, new(flag.FlagSet)
-	f.StringVar(&target.Addr, "addr", "", "")
 	target.Define(f)
 	must(t, f.Parse(strings.Fields(flags)))
 	return target.Resolve(time.Minute, io.Discard)
@@ -123,10 +122,11 @@ func TestOrderOfAddresses(t *testing.T) {
 	none.expect(t, "", "file:1 file:2", file)
 	t.Setenv("KV_CONTEXT", "variable")
 	none.expect(t, "", "variable:1", file)
+	t.Setenv("KV_CONTEXT", "")
 	t.Setenv("KV_ADDR", "a:1, b")
 	none.expect(t, "", "a:1 b:8080", file)
 	none.expect(t, "-context flag", "flag:1", file)
-	none.expect(t, "-context flag -addr http://c:1,8081 -credentials other.pem", "c:1 localhost:8081", "other.pem")
+	none.expect(t, "-addr http://c:1,8081 -credentials other.pem", "c:1 localhost:8081", "other.pem")
 }
 
 // The current context of the release with protocol 1 counts only once it is chosen again.
@@ -135,20 +135,12 @@ func TestContextOfOldRelease(t *testing.T) {
 	dir, err := os.UserConfigDir()
 	const text = `{"current": "old", "contexts": {"old": {"addresses": ["old:1"], "prompt": "> "}}}`
 	must(t, err, os.MkdirAll(filepath.Join(dir, "kv"), 0o700), os.WriteFile(filepath.Join(dir, "kv", "contexts.json"), []byte(text), 0o600))
-	resolve := func() (address, warning string) {
-		var warn strings.Builder
-		c, err := Target{network: servers{}}.Resolve(0, &warn)
-		must(t, err)
-		return c.Addresses[0], warn.String()
-	}
-	if address, warning := resolve(); address != "localhost:8080" || !strings.Contains(warning, "kv context use old") {
-		t.Errorf("before the choice: %s, %q", address, warning)
+	if _, err := (servers{}).resolve(t, ""); err == nil || !strings.Contains(err.Error(), "kv context use old") {
+		t.Errorf("before the choice: %v", err)
 	}
 	servers{}.expect(t, "-context old", "old:1", "")
 	must(t, profile.UseContext("old"))
-	if address, warning := resolve(); address != "old:1" || warning != "" {
-		t.Errorf("after the choice: %s, %q", address, warning)
-	}
+	servers{}.expect(t, "", "old:1", "")
 }
 
 // TestUnreadableChoice: a file that cannot be read never sends a command to the cluster that was chosen before.
@@ -187,7 +179,7 @@ func TestLoginForAddress(t *testing.T) {
 	network := servers{at: map[string]*pki.Credentials{"127.0.0.1:2": remote.Credentials, "127.0.0.1:3": local.Credentials, "127.0.0.1:4": newCredentials(t)}}
 	for address, want := range map[string]string{
 		"DB1:1":       remote.File, // although nobody answers there with TLS
-		"127.0.0.1:1": "",          // on loopback, only the certificate counts
+		"127.0.0.1:1": local.File,
 		"127.0.0.1:2": remote.File,
 		"127.0.0.1:3": local.File,
 		"127.0.0.1:4": "",
@@ -218,11 +210,10 @@ func TestFlagsOverrideTheContext(t *testing.T) {
 	must(t, profile.AddContext("one", profile.Context{
 		Addresses: []string{"db1:1"}, Output: print.JSON, TLSFiles: profile.TLSFiles{CA: "missing", Cert: file, Key: file, ServerName: "db"},
 	}))
-	for _, flag := range []string{"-cacert ", "-ca "} {
-		c := servers{}.expect(t, flag+file, "db1:1", "")
-		if want := (profile.TLSFiles{CA: file, Cert: file, Key: file, ServerName: "db"}); c.Target.tls != want || c.Format != print.JSON {
-			t.Errorf("%s: %+v and the format %q", flag, c.Target.tls, c.Format)
-		}
+	c := servers{}.expect(t, "-cacert "+file, "db1:1", "")
+	want := profile.TLSFiles{CA: file, Cert: file, Key: file, ServerName: "db"}
+	if c.Target.tls != want || c.Format != print.JSON {
+		t.Errorf("%+v and the format %q", c.Target.tls, c.Format)
 	}
 }
 

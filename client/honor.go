@@ -19,6 +19,7 @@ var honored = map[string][]string{
 	"Get":         {"Stale", "At", "AtRevision"},
 	"History":     {"Stale", "At", "Limit"},
 	"BackupState": {"At"},
+	"TimeToLive":  {"Stale", "At"},
 	"List":        append([]string{"Stale", "At", "Within"}, listOptions...),
 	"OpList":      listOptions,
 

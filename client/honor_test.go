@@ -175,6 +175,10 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 		for i, key := range []string{"a", "b", "a"} { // at the revisions 2 to 4
 			mustGet(w.other.Put(ctx, key, fmt.Append(nil, i)))
 		}
+		lease := mustGet(w.other.Grant(ctx, time.Hour)).ID
+		for l := (client.Lease{}); l.Remaining == l.TTL; time.Sleep(time.Millisecond) {
+			l = mustGet(w.other.LeaseInfo(ctx, lease))
+		}
 		const ofList = "KeysOnly CountOnly WithCount ModifiedBetween CreatedBetween Reverse Sorted Within "
 		tryEachOption(w, "ReadOption", map[string]option{
 			"Stale": client.Stale(), "AtRevision": client.AtRevision(2), "At": client.At("n9"),
@@ -205,6 +209,13 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 						return nil, err
 					}
 					return []any{itemsOf(h.All()), h.Freshness}, nil
+				},
+			},
+			"TimeToLive": {
+				refuses: ofList + "AtRevision Limit",
+				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+					l, err := c.TimeToLive(ctx, lease, opts...)
+					return l.Remaining == l.TTL, err
 				},
 			},
 			"BackupState": {

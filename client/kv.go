@@ -2,11 +2,9 @@ package client
 
 import (
 	"context"
-	"errors"
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/kverr"
 	"kv/proto/mux"
 )
 
@@ -121,52 +119,6 @@ func (c *Client) delete(
 	}
 	resp := call.Response.(*kvv1.DeleteResponse)
 	return DeleteResult{headerOf(resp.GetHeader()), resp.GetDeleted(), maybeKeyValue(resp.GetPrev()), keyValuesOf(resp.GetPrevs())}, nil
-}
-
-// RevertResult is the result of Revert.
-type RevertResult struct {
-	Header
-	// KV is the key as it is now; nil if it does not exist.
-	KV *KeyValue
-}
-
-// Revert gives a key the value that it had at a revision, without a lease. If the key did not exist
-// then, Revert deletes it. It takes each revision that History yields for the key, although the oldest of those may be
-// compacted. Errors: ErrCompacted, ErrFutureRevision, and those of Put.
-func (c *Client) Revert(ctx context.Context, key string, revision uint64) (RevertResult, error) {
-	id := new(kvv1.RequestID)
-	resp, err := invoke[kvv1.RevertResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
-		kvv1.KV_Revert_FullMethodName, &kvv1.RevertRequest{Key: []byte(key), Revision: revision, RequestId: id})
-	if errors.Is(err, ErrCompacted) {
-		return c.revertToKept(ctx, key, revision, err)
-	}
-	return RevertResult{headerOf(resp.GetHeader()), maybeKeyValue(resp.GetKv())}, err
-}
-
-// revertToKept is Revert for a revision that the store has refused as compacted. The store still has the state right
-// before its history, and the key there may be the version that the revision wrote.
-//
-// A version from an earlier revision does not count, even if the store knows of no later one. For example, a backup has
-// a key from revision 5, revision 9 overwrites the key, and then `kv init -from` makes a cluster of that backup.
-func (c *Client) revertToKept(ctx context.Context, key string, revision uint64, refusal error) (RevertResult, error) {
-	var kept GetResult
-	err := refusal
-	for at := revision; errors.Is(err, ErrCompacted) && kverr.From(err).Revision > at+1; { // compactions may go on
-		at = kverr.From(err).Revision - 1
-		kept, err = c.Get(ctx, key, AtRevision(at))
-	}
-	if err != nil {
-		return RevertResult{}, err
-	}
-	if kept.KV == nil || kept.KV.ModRevision != revision {
-		return RevertResult{}, refusal
-	}
-	// Unlike a second request to revert, a put cannot meet the next compaction.
-	r, err := c.Txn(ctx, Txn{Then: []Op{OpPut(key, kept.KV.Value), OpGet(key)}})
-	if err != nil {
-		return RevertResult{}, err
-	}
-	return RevertResult{r.Header, r.Results[1].KV}, nil
 }
 
 // Compact drops the history before a revision, which becomes the oldest one whose changes are kept.

@@ -154,6 +154,26 @@ func (c *Client) LeaseInfo(ctx context.Context, id LeaseID) (Lease, error) {
 	}
 }
 
+// TimeToLive returns a lease without its keys. Any user may ask that of any lease. The options are Stale and At. Only a
+// leader knows the remaining time, so with Stale it is the whole time to live. On etcd, KeyCount is 0.
+// Errors: those of LeaseInfo.
+func (c *Client) TimeToLive(ctx context.Context, id LeaseID, opts ...ReadOption) (Lease, error) {
+	if id == 0 {
+		return Lease{}, ErrLeaseNotFound // the request would be for all leases
+	}
+	o, err := apply("TimeToLive", opts)
+	if err != nil {
+		return Lease{}, err
+	}
+	resp, err := invoke[kvv1.ListLeasesResponse](ctx, c, route.Options{At: o.at, Local: o.stale},
+		kvv1.Leases_ListLeases_FullMethodName,
+		&kvv1.ListLeasesRequest{Lease: uint64(id), NoKeys: true, Consistency: consistency(o.stale)})
+	if len(resp.GetLeases()) == 0 || err != nil {
+		return Lease{}, cmp.Or[error](err, ErrLeaseNotFound)
+	}
+	return leaseOf(resp.GetLeases()[0]), nil
+}
+
 func (c *Client) listLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*kvv1.ListLeasesResponse, error) {
 	return invoke[kvv1.ListLeasesResponse](ctx, c, route.Options{}, kvv1.Leases_ListLeases_FullMethodName, req)
 }

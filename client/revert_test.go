@@ -56,30 +56,33 @@ func TestRevertTakesWhatHistoryLists(t *testing.T) {
 }
 
 // The history is compacted again while Revert looks for the version that the revision wrote. That version had a lease.
-func TestRevertOutlastsCompactionsAndSetsNoLease(t *testing.T) {
+func TestRevertOutlastsCompactionsAndKeepsLease(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
-		blue := mustGet(w.other.Put(ctx, "color", []byte("blue"), client.WithTTL(time.Hour))).Revision
+		blue := mustGet(w.other.Put(ctx, "color", []byte("blue"), client.WithTTL(time.Hour)))
 		compact := func() {
 			mustGet(w.other.Put(ctx, "other", nil))
 			mustGet(w.other.Compact(ctx, mustGet(w.other.Put(ctx, "other", nil)).Revision))
 		}
 		compact()
-		var again sync.Once
+		gets := 0
 		compactBeforeGet := func(
 			ctx context.Context, method string, req, resp any, cc *grpc.ClientConn,
 			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
 		) error {
 			if method == kvv1.KV_Get_FullMethodName {
-				again.Do(compact)
+				gets++
+			}
+			if method == kvv1.KV_Get_FullMethodName && gets == 2 {
+				compact()
 			}
 			return invoke(ctx, method, req, resp, cc, opts...)
 		}
 		c := w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(compactBeforeGet)))
-		r, err := c.Revert(ctx, "color", blue)
-		if err != nil || string(r.KV.Value) != "blue" || r.KV.Lease != 0 {
-			t.Errorf("the key must be blue and have no lease, but is %+v: %v", r.KV, err)
+		r, err := c.Revert(ctx, "color", blue.Revision)
+		if err != nil || string(r.KV.Value) != "blue" || r.KV.Lease != blue.Lease {
+			t.Errorf("the key must be blue and have its lease, but is %+v: %v", r.KV, err)
 		}
 	})
 }

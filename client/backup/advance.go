@@ -56,6 +56,6 @@ func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 // has used. That one went on after the backup. But a range from another cluster is a copy rather than its succession.
 func (p *Plan) reusesRevisions(revision uint64) bool {
 	b := p.Backup
-	succeeds := b.ClusterID != p.Present.ClusterID && b.Keys == client.Range{} && b.Revision > emptyRevision
+	succeeds := b.ClusterID != p.Present.ClusterID && p.Keys == client.Range{} && b.Revision > emptyRevision
 	return revision < b.Revision || succeeds && revision-b.Revision < revisionGap
 }

@@ -33,6 +33,8 @@ type Result struct {
 	// Put and Delete are the numbers of keys that are now as in the backup, even if another
 	// client changed them.
 	Put, Delete uint64
+	// Expired is the number of keys to put that have expired since the comparison.
+	Expired uint64
 	// Changed is the number of keys that another client has changed since the comparison. They were
 	// not changed. Named are the first of them.
 	Changed uint64
@@ -46,7 +48,7 @@ type Result struct {
 }
 
 // Done returns the number of keys that need no more work.
-func (r Result) Done() uint64 { return r.Put + r.Delete + r.Changed }
+func (r Result) Done() uint64 { return r.Put + r.Delete + r.Expired + r.Changed }
 
 func (r *Result) noteChanged(key string) {
 	r.Changed++
@@ -171,7 +173,7 @@ func (a *apply) send(ctx context.Context) {
 // comparison. If that is too large for the cluster, it executes the halves in their order.
 func (a *apply) execute(ctx context.Context, batch []Difference) {
 	for len(batch) > 0 && !a.failed() {
-		r, unsure, err := a.store.txn(ctx, a.rules.txnOf(batch))
+		r, unsure, err := a.store.txnOf(ctx, func() client.Txn { return a.rules.txnOf(batch) })
 		switch {
 		case isOneOf(err, tooLarge) && len(batch) > 1 && !a.indivisible && !unsure:
 			a.shrink(len(batch) / 2)
@@ -245,9 +247,12 @@ func (a *apply) record(h client.Header, done, changed []Difference) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, d := range done {
-		if d.Kind == Delete {
+		switch {
+		case d.Kind == Delete:
 			a.result.Delete++
-		} else {
+		case hasExpired(d.Expires):
+			a.result.Expired++
+		default:
 			a.result.Put++
 		}
 	}

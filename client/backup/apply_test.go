@@ -75,16 +75,16 @@ func wantedAfter(m *memory, then map[string]string, wasLeased map[string]bool, k
 	isLeased := leasedKeys(m)
 	for i := range 300 {
 		k := fmt.Sprint("k", i)
-		if !keys.Contains(k) || isLeased[k] {
+		if !keys.Contains(k) {
 			continue
 		}
 		now, there := want[k]
 		v, was := then[k]
 		switch was = was && !wasLeased[k]; {
-		case was && (!there || now != v):
+		case was && (!there || now != v || isLeased[k]):
 			want[k] = v
 			put++
-		case !was && there:
+		case !was && there && !isLeased[k]:
 			delete(want, k)
 			deleted++
 		}

@@ -4,8 +4,10 @@
 // checksum. To restore it, NewPlan compares it with the keys of a cluster, and Plan.Apply writes
 // the differences. It never overwrites a change that another client has made since the comparison.
 //
-// A full backup also has the leases with their keys, the users and the limits; `kv init -from` makes a
-// new cluster of it.
+// A key with a lease is saved with its time of expiry, and restored for the time that is left. The keys of locks and
+// elections are never restored.
+//
+// A full backup also has the leases, the users and the limits; `kv init -from` makes a new cluster of it.
 //
 // NewCopy and NewImportPlan do the same for files of other formats, whose parsers are the caller's.
 package backup
@@ -35,7 +37,7 @@ type Head struct {
 	// StaleAt is the member whose own state was read, which may have been old; "" for a
 	// linearizable backup.
 	StaleAt string
-	// Full: the backup also has the leases with their keys, the users and the limits of the cluster.
+	// Full: the backup also has the leases, the users and the limits of the cluster.
 	Full bool
 }
 
@@ -44,9 +46,12 @@ type Summary struct {
 	Head
 	// Count is the number of keys in it.
 	Count uint64
-	// Leased is the number of keys that are attached to a lease. Only a full backup has them and
-	// counts them in Count: restored without their lease, they would never be deleted.
-	Leased uint64
+	// Leased is the number of keys that had a lease, and Locks how many of them belonged to locks and elections.
+	Leased, Locks uint64
+	// LeftOut is how many of the keys with a lease are not in it. A full backup has all. Any other lacks the keys of locks,
+	// and those whose expiry was not known, as when their lease ended after Options.Revision. A Copy and a backup by a
+	// release before 0.11.0 lack them all.
+	LeftOut uint64
 	// Users and Leases are their numbers in a full backup.
 	Users, Leases uint64
 }
@@ -73,13 +78,14 @@ const progressEvery = 1000
 func Write(ctx context.Context, st Store, w io.Writer, o Options) (Summary, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, state, keys, err := save(ctx, st, o)
+	leases := newExpiries(ctx, st, o)
+	s, state, keys, err := save(ctx, st, o, leases)
 	if err != nil {
 		return Summary{}, err
 	}
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	out := newWriter(buffered)
-	out.beforeKeys(s.Head, state)
+	out.beforeKeys(s.Head, state, leases.known)
 	for kv, err := range keys {
 		if err != nil {
 			return Summary{}, err
@@ -99,15 +105,18 @@ func Write(ctx context.Context, st Store, w io.Writer, o Options) (Summary, erro
 }
 
 // save returns the keys to save and, for a full backup, the rest of the state. The summary counts the keys while they
-// are iterated.
-func save(ctx context.Context, st Store, o Options) (_ *Summary, state *kvv1.BackupPart, keys iter.Seq2[client.KeyValue, error], _ error) {
+// are iterated. If leases is nil, keys with a lease are left out.
+func save(
+	ctx context.Context, st Store, o Options, leases *expiries,
+) (_ *Summary, state *kvv1.BackupPart, _ iter.Seq2[Key, error], _ error) {
 	m, err := st.Members(ctx)
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	var h client.Header
+	var keys iter.Seq2[client.KeyValue, error]
 	if o.Full {
-		h, state, keys, err = scanFull(ctx, st, o)
+		h, state, keys, err = scanFull(ctx, st, o, leases)
 	} else {
 		h, keys, err = newPatient(st).scan(ctx, o.Keys, o.Read, true)
 	}
@@ -125,20 +134,27 @@ func save(ctx context.Context, st Store, o Options) (_ *Summary, state *kvv1.Bac
 		s.StaleAt = h.Member
 	}
 	s.Full, s.Users, s.Leases = o.Full, uint64(len(state.GetUsers())), uint64(len(state.GetLeases()))
-	return s, state, s.counting(keys, o.Progress), nil
+	if o.Full || leases == nil { // a full backup has the expiry in the line of the lease
+		return s, state, s.counting(withoutExpiry(keys), o.Progress), nil
+	}
+	return s, state, s.counting(leases.add(ctx, keys), o.Progress), nil
 }
 
 // counting yields the keys that belong in the backup, and counts them.
-func (s *Summary) counting(keys iter.Seq2[client.KeyValue, error], progress func(keys uint64)) iter.Seq2[client.KeyValue, error] {
-	return func(yield func(client.KeyValue, error) bool) {
-		for kv, err := range keys {
-			if kv.Lease != 0 {
+func (s *Summary) counting(keys iter.Seq2[Key, error], progress func(keys uint64)) iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
+		for k, err := range keys {
+			if k.Lease != 0 {
 				s.Leased++
 			}
-			if kv.Lease != 0 && !s.Full {
+			if isLock(k.KeyValue) {
+				s.Locks++
+			}
+			if k.Lease != 0 && k.Expires.IsZero() && !s.Full {
+				s.LeftOut++
 				continue
 			}
-			if !yield(kv, err) || err != nil {
+			if !yield(k, err) || err != nil {
 				return
 			}
 			if s.Count++; progress != nil && s.Count%progressEvery == 0 {

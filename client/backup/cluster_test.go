@@ -88,19 +88,18 @@ func TestRestoreIntoNewCluster(t *testing.T) {
 		fill(t, old, "a/", 1000, "1")
 		fill(t, old, "b/", 10, "\xff\x00")
 		fill(t, old, "a/", 10, strings.Repeat("long", 1000))
-		if _, err := old.Put(t.Context(), "lock", nil, client.WithTTL(time.Hour)); err != nil {
+		if _, err := old.Put(t.Context(), "token", nil, client.WithTTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		var file bytes.Buffer
 		s, err := backup.Write(t.Context(), backup.Of(old), &file, backup.Options{})
-		if err != nil || s.Count != 1010 || s.Leased != 1 || s.Cluster == "" || s.Revision == 0 || time.Since(s.Time) > time.Minute {
+		if err != nil || s.Count != 1011 || s.Leased != 1 || s.Cluster == "" || s.Revision == 0 || time.Since(s.Time) > time.Minute {
 			t.Errorf("%+v, %v", s, err)
 		}
 		_, fresh := cluster(t)
 		r := restored(t, backup.Of(fresh), file.Bytes())
 		want := valuesOf(t, old, "")
-		delete(want, "lock")
-		if got := valuesOf(t, fresh, ""); fmt.Sprint(got) != fmt.Sprint(want) || r.Put != 1010 || r.Changed != 0 {
+		if got := valuesOf(t, fresh, ""); fmt.Sprint(got) != fmt.Sprint(want) || r.Put != 1011 || r.Changed != 0 {
 			t.Errorf("%+v, %d keys instead of %d", r, len(got), len(want))
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
+	"time"
 
 	"kv/client"
 )
@@ -15,12 +16,15 @@ type Kind uint8
 const (
 	// Same: the backup and the store have the same value.
 	Same Kind = iota
-	// Put: the store does not have the key, or has another value.
+	// Put: the store does not have the key, or has another value, or only one of the two has a lease.
 	Put
-	// Delete: the backup does not have the key.
+	// Delete: the backup does not have the key, or the key has expired since.
 	Delete
-	// Leased: the key in the store is attached to a lease. A restore does not change it.
+	// Leased: the key in the store is not changed, because it belongs to a lock or an election, or because it has a lease
+	// and would be deleted.
 	Leased
+	// Expired: the key has expired since the backup, and the store does not have it.
+	Expired
 )
 
 // Difference is the comparison of one key.
@@ -32,22 +36,29 @@ type Difference struct {
 	// ModRevision is that of the key in the store; 0 if the store does not have it.
 	ModRevision uint64
 
-	origin  origin // only in a transfer
-	rereads int    // of the origin
+	// KeepsLease: the key has a lease in both the backup and the store, and keeps that of the store.
+	KeepsLease bool
+	// Expires is when the key expires according to the backup. It is zero if the key has no lease there, or has the same
+	// lease as in the store.
+	Expires time.Time
+
+	hasLease bool   // in the store
+	origin   origin // only in a transfer
+	rereads  int    // of the origin
 }
 
-// Compare compares two sequences that are sorted by key. It holds one key of each. An error of
-// either comes last.
+// Compare compares two sequences that are sorted by key. It holds one key of each, and ignores the leases of the first.
+// An error of either comes last.
 func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
-		unleased := func(yield func(client.KeyValue, error) bool) { // as in any backup
+		unleased := func(yield func(client.KeyValue, error) bool) {
 			for kv, err := range backup {
 				if kv.Lease = 0; !yield(kv, err) {
 					return
 				}
 			}
 		}
-		for c, err := range compare(unleased, store) {
+		for c, err := range compare(withoutExpiry(unleased), store) {
 			if !yield(c.Difference, err) {
 				return
 			}
@@ -58,8 +69,9 @@ func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Differen
 // change is a Difference with its effect on the size of the store.
 type change struct {
 	Difference
-	wanted bool  // the key is in the backup
-	growth int64 // in bytes, as the quota counts them; negative if the store shrinks
+	wanted  bool  // the key is in the backup
+	expired bool  // since the backup
+	growth  int64 // in bytes, as the quota counts them; negative if the store shrinks
 }
 
 // keyOverhead is what a key counts towards the quota beside its bytes; see client.Status.LiveBytes.
@@ -67,7 +79,7 @@ const keyOverhead = 200
 
 func quotaBytes(kv client.KeyValue) int64 { return int64(len(kv.Key) + len(kv.Value) + keyOverhead) }
 
-func compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[change, error] {
+func compare(backup iter.Seq2[Key, error], store iter.Seq2[client.KeyValue, error]) iter.Seq2[change, error] {
 	return func(yield func(change, error) bool) {
 		nextWanted, stop := iter.Pull2(backup)
 		defer stop()
@@ -82,12 +94,14 @@ func compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[change, 
 			}
 			useWanted := more && (!more2 || wanted.Key <= found.Key)
 			useFound := more2 && (!more || found.Key <= wanted.Key)
-			c := change{Difference: differenceOf(wanted, found, useWanted, useFound), wanted: useWanted}
-			if useWanted {
-				c.growth += quotaBytes(wanted)
-			}
-			if useFound {
-				c.growth -= quotaBytes(found)
+			var c change
+			switch {
+			case !useFound:
+				c = changeOf(&wanted, nil)
+			case !useWanted:
+				c = changeOf(nil, &found)
+			default:
+				c = changeOf(&wanted, &found)
 			}
 			if !yield(c, nil) {
 				return
@@ -102,18 +116,33 @@ func compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[change, 
 	}
 }
 
-// differenceOf compares a key that is in the backup, in the store, or in both.
-func differenceOf(wanted, found client.KeyValue, inBackup, inStore bool) Difference {
-	switch {
-	case !inStore:
-		return Difference{Kind: Put, Key: wanted.Key, Value: wanted.Value}
-	case found.Lease != 0:
-		return Difference{Kind: Leased, Key: found.Key, ModRevision: found.ModRevision}
-	case !inBackup:
-		return Difference{Kind: Delete, Key: found.Key, ModRevision: found.ModRevision}
-	case bytes.Equal(wanted.Value, found.Value) && wanted.Lease == 0: // only a migration wants leases
-		return Difference{Kind: Same, Key: found.Key, ModRevision: found.ModRevision}
-	default:
-		return Difference{Kind: Put, Key: found.Key, Value: wanted.Value, ModRevision: found.ModRevision}
+// changeOf compares a key of the backup with that of the store. One of the two may be nil.
+func changeOf(wanted *Key, found *client.KeyValue) (c change) {
+	if found != nil {
+		c.Key, c.ModRevision, c.hasLease = found.Key, found.ModRevision, found.Lease != 0
+		c.growth = -quotaBytes(*found)
 	}
+	leased := false // in the backup
+	if wanted != nil {
+		c.Key, c.wanted = wanted.Key, true
+		leased = wanted.Lease != 0 || !wanted.Expires.IsZero()
+		if !c.hasLease || found.Lease != wanted.Lease { // otherwise the lease has been renewed, and the key lives on
+			c.Expires = wanted.Expires
+		}
+		c.expired = hasExpired(c.Expires)
+	}
+	switch gone := wanted == nil || c.expired; {
+	case c.hasLease && (gone || isLock(*found)):
+		c.Kind = Leased
+	case gone && found == nil:
+		c.Kind = Expired
+	case gone:
+		c.Kind, c.Expires = Delete, time.Time{}
+	case found != nil && bytes.Equal(wanted.Value, found.Value) && leased == c.hasLease:
+		c.Kind = Same
+	default:
+		c.Kind, c.Value, c.KeepsLease = Put, wanted.Value, leased && c.hasLease
+		c.growth += quotaBytes(wanted.KeyValue)
+	}
+	return c
 }

@@ -33,7 +33,7 @@ func TestCompareAgainstModel(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got = append(got, d)
+			got = append(got, backup.Difference{Kind: d.Kind, Key: d.Key, Value: d.Value, ModRevision: d.ModRevision})
 		}
 		if want := modelOf(wanted, found); !reflect.DeepEqual(got, want) {
 			t.Fatalf("backup %v\nstore %v\n%v\ninstead of\n%v", wanted, found, got, want)
@@ -60,11 +60,11 @@ func modelOf(wanted, found map[string]client.KeyValue) (all []backup.Difference)
 		switch {
 		case !inBackup && !inStore:
 			continue
-		case f.Lease != 0:
+		case f.Lease != 0 && !inBackup:
 			d.Kind = backup.Leased
 		case !inBackup:
 			d.Kind = backup.Delete
-		case inStore && string(w.Value) == string(f.Value):
+		case inStore && f.Lease == 0 && string(w.Value) == string(f.Value):
 			d.Kind = backup.Same
 		default:
 			d.Kind, d.Value = backup.Put, w.Value

@@ -5,8 +5,8 @@ import (
 	"iter"
 )
 
-// Copy is the keys that Write would save, for a file of another format. Such a file has no checksum, so its writer
-// must have all keys before it writes the first. A Copy is for one goroutine. Close it at the end.
+// Copy is the keys without a lease, for a file of another format, which cannot hold an expiry. Such a file has no
+// checksum, so its writer must have all keys before it writes the first. A Copy is for one goroutine. Close it at the end.
 type Copy struct {
 	Summary
 	spool spool
@@ -17,7 +17,7 @@ func NewCopy(ctx context.Context, st Store, o Options) (*Copy, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	o.Full = false // other formats have only keys
-	s, _, keys, err := save(ctx, st, o)
+	s, _, keys, err := save(ctx, st, o, nil)
 	if err != nil {
 		return nil, err
 	}

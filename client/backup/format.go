@@ -18,37 +18,45 @@ import (
 // A backup is text: a header, a line for each key, a line with their number, and the checksum of
 // all lines above it:
 //
-//	{"kv_backup":1,"cluster":"playground","cluster_id":"5f…","revision":7,"time":"2026-11-30T08:15:00Z"}
+//	{"kv_backup":3,"cluster":"playground","cluster_id":"5f…","revision":7,"time":"2026-11-30T08:15:00Z"}
 //	{"key":"color","value":"blue","create_revision":3,"mod_revision":7,"version":2}
 //	{"key":"photo","value_base64":"/9j/","create_revision":5,"mod_revision":5,"version":1}
-//	{"keys":2,"leased":0}
+//	{"key":"token","value":"x","create_revision":6,"mod_revision":6,"version":1,"lease":"7","expires":"2026-11-30T09:00:00Z"}
+//	{"keys":3,"leased":2,"locks":1,"left_out":1}
 //	{"sha256":"9c…"}
 //
 // The header of a backup of a range has "from", "to" or both, and that of a stale one "stale_at".
 // Data that is not UTF-8 is in base64, with a name that ends in "_base64". `head -n -1 FILE |
-// sha256sum` computes the checksum.
+// sha256sum` computes the checksum. IDs are strings, because many programs round numbers of 64 bits.
 //
-// A full backup has format 2. Its header has the limits, of which 0 is the default. Users by name and
-// leases by ID come before the keys. IDs are strings, because many programs round numbers of 64 bits.
+// The header of a full backup has the limits, of which 0 is the default. Users by name and leases by ID come before the
+// keys. The expiry of a key is in the line of its lease.
 //
-//	{"kv_backup":2,"cluster":"kv",…,"quota_bytes":2147483648,"history_changes":0,"history_bytes":0,"history_age_ms":0}
+//	{"kv_backup":3,"cluster":"kv",…,"full":true,"quota_bytes":2147483648,"history_changes":0,…}
 //	{"user":"billing","id":"8127…","version":0,"read":["billing/"],"write":["billing/"],"fingerprints":["4be1…"]}
-//	{"lease":"7","ttl_ms":60000,"owner":"8127…"}
-//	{"key":"billing/lock","value":"","create_revision":6,"mod_revision":6,"version":1,"lease":"7"}
-//	{"keys":1,"leased":1,"users":1,"leases":1}
+//	{"lease":"7","ttl_ms":60000,"owner":"8127…","expires":"2026-11-30T08:15:41.5Z"}
+//	{"key":"billing/up","value":"","create_revision":6,"mod_revision":6,"version":1,"lease":"7"}
+//	{"keys":1,"leased":1,"locks":0,"left_out":0,"users":1,"leases":1}
 //	{"sha256":"0d…"}
 //
 // An admin has "admin":true, and a lease that ends with its key "ephemeral":true. The header of a secured cluster
 // has "ca", the fingerprint of its CA's key.
+//
+// A reader ignores fields that it does not know. So a new field needs a new format only if a reader that ignores it
+// would restore something wrong.
 
 // The formats.
 const (
+	// formatKeys has only the keys without a lease. "leased" counts the others.
 	formatKeys = 1
+	// formatFull is always a full backup. Its leases have no expiry.
 	formatFull = 2
+	// formatExpiry is for both kinds of backups, from kv 0.11.0.
+	formatExpiry = 3
 )
 
-// Format is the newest format of backups. Only full backups have it.
-const Format = formatFull
+// Format is the format of new backups.
+const Format = formatExpiry
 
 // writer writes the lines of a backup. After an error it writes nothing more.
 type writer struct {
@@ -60,24 +68,20 @@ type writer struct {
 
 func newWriter(w io.Writer) *writer { return &writer{w: w, sum: sha256.New()} }
 
-// beforeKeys writes the header and, for a full backup, the state.
-func (w *writer) beforeKeys(h Head, state *kvv1.BackupPart) {
+// beforeKeys writes the header and, for a full backup, the state with the expiries that are known.
+func (w *writer) beforeKeys(h Head, state *kvv1.BackupPart, expiries map[client.LeaseID]time.Time) {
 	w.head(h, state.GetHead())
 	for _, u := range state.GetUsers() {
 		w.user(u)
 	}
 	for _, l := range state.GetLeases() {
-		w.lease(l)
+		w.lease(l, expiries[client.LeaseID(l.GetLease())])
 	}
 }
 
 func (w *writer) head(h Head, full *kvv1.BackupHead) {
 	w.begin()
-	if h.Full {
-		w.number("kv_backup", formatFull)
-	} else {
-		w.number("kv_backup", formatKeys)
-	}
+	w.number("kv_backup", Format)
 	w.data("cluster", h.Cluster)
 	w.data("cluster_id", h.ClusterID)
 	w.number("revision", h.Revision)
@@ -92,6 +96,7 @@ func (w *writer) head(h Head, full *kvv1.BackupHead) {
 		w.data("stale_at", h.StaleAt)
 	}
 	if h.Full {
+		w.flag("full", true)
 		w.number("quota_bytes", full.GetQuotaBytes())
 		w.number("history_changes", full.GetHistoryLimits().GetChanges())
 		w.number("history_bytes", full.GetHistoryLimits().GetBytes())
@@ -115,16 +120,17 @@ func (w *writer) user(u *kvv1.User) {
 	w.end()
 }
 
-func (w *writer) lease(l *kvv1.BackupLease) {
+func (w *writer) lease(l *kvv1.BackupLease, expires time.Time) {
 	w.begin()
 	w.id("lease", l.GetLease())
 	w.number("ttl_ms", l.GetTtlMs())
 	w.id("owner", l.GetOwner())
 	w.flag("ephemeral", l.GetEphemeral())
+	w.time("expires", expires)
 	w.end()
 }
 
-func (w *writer) key(kv client.KeyValue) {
+func (w *writer) key(kv Key) {
 	w.begin()
 	w.data("key", kv.Key)
 	w.data("value", string(kv.Value))
@@ -132,6 +138,7 @@ func (w *writer) key(kv client.KeyValue) {
 	w.number("mod_revision", kv.ModRevision)
 	w.number("version", kv.Version)
 	w.id("lease", uint64(kv.Lease))
+	w.time("expires", kv.Expires)
 	w.end()
 }
 
@@ -139,6 +146,8 @@ func (w *writer) foot(s Summary) {
 	w.begin()
 	w.number("keys", s.Count)
 	w.number("leased", s.Leased)
+	w.number("locks", s.Locks)
+	w.number("left_out", s.LeftOut)
 	if s.Full {
 		w.number("users", s.Users)
 		w.number("leases", s.Leases)
@@ -173,6 +182,13 @@ func (w *writer) number(name string, n uint64) {
 func (w *writer) id(name string, id uint64) {
 	if id != 0 {
 		w.data(name, strconv.FormatUint(id, 10))
+	}
+}
+
+// time writes a time in whole milliseconds, unless it is zero.
+func (w *writer) time(name string, t time.Time) {
+	if !t.IsZero() {
+		w.data(name, t.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano))
 	}
 }
 

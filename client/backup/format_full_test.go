@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/encoding/prototext"
@@ -45,12 +46,16 @@ func readFull(file []byte) (Summary, *kvv1.BackupPart, error) {
 func writeFull(s Summary, all *kvv1.BackupPart) []byte {
 	var file bytes.Buffer
 	w := newWriter(&file)
-	w.beforeKeys(s.Head, all)
+	w.beforeKeys(s.Head, all, nil)
+	s.Count, s.Leased, s.Leases = uint64(len(all.GetKvs())), 0, uint64(len(all.GetLeases()))
 	for _, kv := range all.GetKvs() {
-		w.key(client.KeyValue{
+		if kv.Lease != 0 {
+			s.Leased++
+		}
+		w.key(Key{KeyValue: client.KeyValue{
 			Key: string(kv.Key), Value: kv.Value, Lease: client.LeaseID(kv.Lease),
 			CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version,
-		})
+		}})
 	}
 	w.foot(s)
 	return file.Bytes()
@@ -63,8 +68,13 @@ func sealed(lines []byte) []byte {
 
 func unsealed(file []byte) []byte { return file[:bytes.LastIndex(file, []byte(`{"sha256"`))] }
 
+// In virtual time it is the year 2000, so no time has passed since the backup.
 func TestStoredFullBackup(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testStoredFullBackup)
+}
+
+func testStoredFullBackup(t *testing.T) {
 	want := new(kvv1.BackupPart)
 	if err := prototext.Unmarshal([]byte(`
 		head {cluster_id: "5f3a9c0d1e2b4a67" time_ms: 1796040000000
@@ -83,8 +93,19 @@ func TestStoredFullBackup(t *testing.T) {
 	if err != nil || !proto.Equal(got, want) || s != (Summary{Head: head, Count: 3, Leased: 1, Users: 2, Leases: 2}) {
 		t.Fatalf("%+v\n%v\n%v", s, got, err)
 	}
-	if again := writeFull(s, got); !bytes.Equal(again, sample(t)) {
-		t.Errorf("it is written as\n%s", again)
+	if _, again, err := readFull(writeFull(s, got)); err != nil || !proto.Equal(again, want) {
+		t.Errorf("in today's format it becomes\n%v\n%v", again, err)
+	}
+	// The file has no expiry, so its key with a TTL of a minute lasts until a minute after the backup.
+	time.Sleep(time.Until(head.Time) + 45*time.Second)
+	want.Leases[0].TtlMs = 15_000
+	if _, got, err := readFull(sample(t)); err != nil || !proto.Equal(got, want) {
+		t.Errorf("45 s after the backup:\n%v\n%v", got, err)
+	}
+	time.Sleep(15 * time.Second)
+	want.Leases, want.Kvs = want.Leases[1:], want.Kvs[1:]
+	if _, got, err := readFull(sample(t)); err != nil || !proto.Equal(got, want) {
+		t.Errorf("60 s after the backup:\n%v\n%v", got, err)
 	}
 }
 
@@ -139,16 +160,26 @@ func TestDamagedFullBackup(t *testing.T) {
 func FuzzFullBackup(f *testing.F) {
 	f.Add(unsealed(sample(f)))
 	f.Add([]byte(`{"kv_backup":2,"revision":1}` + "\n" + `{"keys":0}` + "\n"))
+	f.Add([]byte(`{"kv_backup":3,"revision":2,"full":true}
+{"lease":"1","ttl_ms":9000,"ephemeral":true,"expires":"2000-01-01T00:00:05Z"}
+{"key":"a","value":"","create_revision":2,"mod_revision":2,"version":1,"lease":"1"}
+{"keys":1,"leased":1,"leases":1}
+`))
 	f.Fuzz(func(t *testing.T, lines []byte) {
-		s, all, err := readFull(sealed(lines))
-		if _, verified := Verify(bytes.NewReader(sealed(lines))); !errors.Is(err, ErrNotFull) && (err == nil) != (verified == nil) {
-			t.Fatalf("Parts: %v, but Verify: %v", err, verified)
-		}
-		if err != nil {
-			return
-		}
-		if _, again, err := readFull(writeFull(s, all)); err != nil || !proto.Equal(again, all) {
-			t.Errorf("%v\nbecomes\n%v\n%v", all, again, err)
-		}
+		synctest.Test(t, func(t *testing.T) { // no time passes
+			s, all, err := readFull(sealed(lines))
+			_, verified := Verify(bytes.NewReader(sealed(lines)))
+			if !errors.Is(err, ErrNotFull) && (err == nil) != (verified == nil) {
+				t.Fatalf("Parts: %v, but Verify: %v", err, verified)
+			}
+			if err != nil {
+				return
+			}
+			s.Time = time.Now()
+			all.Head.TimeMs = s.Time.UnixMilli()
+			if _, again, err := readFull(writeFull(s, all)); err != nil || !proto.Equal(again, all) {
+				t.Errorf("%v\nbecomes\n%v\n%v", all, again, err)
+			}
+		})
 	})
 }

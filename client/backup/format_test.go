@@ -25,13 +25,20 @@ func TestFormat(t *testing.T) {
 	m.set("lock/1", "n1", 7)
 	m.set("color", "red \"<\x1b[2J\u009b>\n", 0)
 	m.set("\xff", "", 0)
-	const want = `{"kv_backup":1,"cluster":"memory","cluster_id":"id","revision":5,"time":"2026-11-30T12:00:00Z"}
+	const old = `{"kv_backup":1,"cluster":"memory","cluster_id":"id","revision":5,"time":"2026-11-30T12:00:00Z"}
 {"key":"color","value":"red \"<\u001b[2J\u009b>\n","create_revision":1,"mod_revision":4,"version":2}
 {"key":"photo","value_base64":"/9g=","create_revision":2,"mod_revision":2,"version":1}
 {"key_base64":"/w==","value":"","create_revision":5,"mod_revision":5,"version":1}
 {"keys":3,"leased":1}
 {"sha256":"7aa17f2707a8e551e7010624bfab03fa80a20838cdaa84327edaecf26c30f2c3"}
 `
+	s, keys, err := keysOf([]byte(old))
+	if err != nil || len(keys) != 3 || s.Leased != 1 || s.LeftOut != 1 {
+		t.Errorf("format 1: %+v, %d keys, %v", s, len(keys), err)
+	}
+	want := strings.NewReplacer(`"kv_backup":1`, `"kv_backup":3`, `"leased":1`, `"leased":1,"locks":0,"left_out":1`).
+		Replace(old[:strings.Index(old, `{"sha256"`)])
+	want += fmt.Sprintf("{\"sha256\":\"%x\"}\n", sha256.Sum256([]byte(want)))
 	if got := string(written(t, m, client.Range{})); got != want {
 		t.Errorf("%s\ninstead of\n%s", got, want)
 	}
@@ -181,14 +188,16 @@ func TestReaderErrors(t *testing.T) {
 	const head = `{"kv_backup":1,"to":"m"}` + "\n"
 	const a = `{"key":"a","value":""}` + "\n"
 	for text, want := range map[string]string{
-		"":                                     "the file is not a kv backup",
-		`{"kv_backup":3}` + "\n":               "by a newer version of kv: it has format 3, and this version reads formats up to 2",
-		`{"kv_backup":"x"}` + "\n":             "line 1 is not a valid header",
-		`{"kv_backup":1`:                       "line 1 is truncated",
-		head:                                   "line 2 is missing: the file is truncated",
-		head + a + `{"keys":1`:                 "line 3 is incomplete: the file is truncated",
-		head + "x\n":                           "line 2 is not valid",
-		head + `{"key":"a"}` + "\n":            "line 2 has no key or no value",
+		"":                          "the file is not a kv backup",
+		`{"kv_backup":4}` + "\n":    "by a newer version of kv: it has format 4, and this version reads formats up to 3",
+		`{"kv_backup":"x"}` + "\n":  "line 1 is not a valid header",
+		`{"kv_backup":1`:            "line 1 is truncated",
+		head:                        "line 2 is missing: the file is truncated",
+		head + a + `{"keys":1`:      "line 3 is incomplete: the file is truncated",
+		head + "x\n":                "line 2 is not valid",
+		head + `{"key":"a"}` + "\n": "line 2 has no key or no value",
+		head + `{"key":"a","value":"","lease":"1"}` + "\n": "line 2 has a lease without an expiry",
+
 		head + a + a:                           "line 3 has a key that is out of order",
 		head + `{"key":"x","value":""}` + "\n": "line 2 has a key outside the range of the backup",
 		head + `{"keys":2}` + "\n":             "line 2 says that there are 2 keys, but there are 0",

@@ -13,7 +13,11 @@ import (
 const fullAttempts = 3
 
 // scanFull reads the limits, users and leases of one log index, and begins to read the keys of that index.
-func scanFull(ctx context.Context, st Store, o Options) (h client.Header, state *kvv1.BackupPart, keys iter.Seq2[client.KeyValue, error], err error) {
+//
+// It learns the expiries first. So a lease of that index whose expiry is not known has just been granted.
+func scanFull(
+	ctx context.Context, st Store, o Options, leases *expiries,
+) (h client.Header, state *kvv1.BackupPart, keys iter.Seq2[client.KeyValue, error], err error) {
 	c, ok := st.(clientStore)
 	switch {
 	case !ok:
@@ -25,6 +29,9 @@ func scanFull(ctx context.Context, st Store, o Options) (h client.Header, state 
 	for range fullAttempts {
 		var done func()
 		done, err = p.repeat(ctx, unsteady, func(ctx context.Context) (err error) {
+			if err := leases.list(ctx); err != nil {
+				return err
+			}
 			h, state, err = c.BackupState(ctx, client.At(o.At))
 			return err
 		})

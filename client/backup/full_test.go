@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -95,11 +96,15 @@ func saved(tb testing.TB, c *client.Client, full bool) []byte {
 	return file.Bytes()
 }
 
-// body returns the lines of a backup without the header and the checksum.
+// body returns the lines of a backup without the header and the checksum, and without what depends on the time or on
+// the format.
 func body(file []byte) string {
 	lines := strings.SplitAfter(string(file), "\n")
-	return strings.Join(lines[1:len(lines)-2], "")
+	text := timeLeft.ReplaceAllString(strings.Join(lines[1:len(lines)-2], ""), "$1")
+	return strings.Replace(text, `"locks":0,"left_out":0,`, "", 1)
 }
+
+var timeLeft = regexp.MustCompile(`,"expires":"[^"]*"|"ttl_ms":\d+(,"owner":"\d+","ephemeral")`)
 
 func untuned(*node.Config) {}
 
@@ -182,7 +187,7 @@ func TestStoredFullBackupIsRestored(t *testing.T) {
 			t.Errorf("the cluster has\n%s", again)
 		}
 		m := newMemory()
-		if restored(t, m, file); len(m.values()) != 2 || m.values()["color"] != "blue" {
+		if restored(t, m, file); len(m.values()) != 3 || m.values()["color"] != "blue" {
 			t.Errorf("a restore gives %q", m.values())
 		}
 	})

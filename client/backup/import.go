@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
@@ -27,6 +29,24 @@ const fewKeys = 1024
 // the cluster, and keeps their values. Errors: those of records and client.List, and one that names the lines of a
 // key that is empty, or occurs twice without Record.OnRepeat.
 func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, error], progress func(keys uint64)) (*Plan, error) {
+	return newImportPlan(ctx, st, records, nil, progress)
+}
+
+// ErrNoKeys is the error of NewPrunePlan for a file without keys. Such a file is more likely lost than meant.
+var ErrNoKeys = errors.New("there are no keys to import")
+
+// NewPrunePlan is NewImportPlan for records that are all the keys of a range. The plan deletes the other keys there,
+// except for those with a lease. Errors: ErrNoKeys, ErrInvalid for a key outside the range, and those of NewImportPlan.
+func NewPrunePlan(
+	ctx context.Context, st Store, records iter.Seq2[Record, error], keys client.Range, progress func(keys uint64),
+) (*Plan, error) {
+	return newImportPlan(ctx, st, records, &keys, progress)
+}
+
+// newImportPlan deletes keys in the range pruned, unless that is nil.
+func newImportPlan(
+	ctx context.Context, st Store, records iter.Seq2[Record, error], pruned *client.Range, progress func(keys uint64),
+) (*Plan, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var sorted sorter
@@ -42,6 +62,8 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 			return nil, notDone(ctx.Err())
 		case r.Key == "":
 			return nil, fmt.Errorf("line %d: the key is empty", r.Line)
+		case pruned != nil && !pruned.Contains(r.Key):
+			return nil, client.ErrInvalid.Withf("line %d: the key %.100q is outside the range", r.Line, r.Key)
 		}
 		if keys.From == "" || r.Key < keys.From {
 			keys.From = r.Key
@@ -53,13 +75,17 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 		onRepeat = r.OnRepeat
 		sorted.add(entry{key: r.Key, value: r.Value, number: uint64(r.Line)})
 	}
+	if pruned != nil && p.Backup.Count == 0 {
+		return nil, ErrNoKeys
+	}
+	p.Keys = *cmp.Or(pruned, keys)
 	entries := sorted.all()
 	if onRepeat != nil {
 		p.Backup.Count -= reportRepeats(entries, onRepeat)
 		entries = lastOfEach(entries)
 	}
 	wanted := unique(entries)
-	found, err := p.present(ctx, newPatient(st), wanted)
+	found, err := p.present(ctx, newPatient(st), wanted, pruned != nil)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +94,7 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 			if ctx.Err() != nil {
 				err = notDone(ctx.Err())
 			}
-			if (c.wanted || err != nil) && !yield(c, err) {
+			if (c.wanted || pruned != nil || err != nil) && !yield(c, err) {
 				return
 			}
 		}
@@ -119,14 +145,14 @@ func lastOfEach(sorted iter.Seq2[entry, error]) iter.Seq2[entry, error] {
 }
 
 // unique yields sorted entries as keys, and an error for one that occurs twice.
-func unique(sorted iter.Seq2[entry, error]) iter.Seq2[client.KeyValue, error] {
-	return func(yield func(client.KeyValue, error) bool) {
+func unique(sorted iter.Seq2[entry, error]) iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
 		var last entry
 		for e, err := range sorted {
 			if err == nil && e.key == last.key {
 				err = fmt.Errorf("line %d: duplicate key %.100q, which is also in line %d", e.number, e.key, last.number)
 			}
-			if !yield(client.KeyValue{Key: e.key, Value: e.value}, err) || err != nil {
+			if !yield(Key{KeyValue: client.KeyValue{Key: e.key, Value: e.value}}, err) || err != nil {
 				return
 			}
 			last = e
@@ -134,10 +160,13 @@ func unique(sorted iter.Seq2[entry, error]) iter.Seq2[client.KeyValue, error] {
 	}
 }
 
-// present returns keys of the cluster in order, among them all wanted ones that exist. It sets p.Present.
-func (p *Plan) present(ctx context.Context, st *patient, wanted iter.Seq2[client.KeyValue, error]) (found iter.Seq2[client.KeyValue, error], err error) {
-	if p.Backup.Count > fewKeys {
-		p.Present, found, err = st.scan(ctx, p.Backup.Keys, Read{}, false)
+// present returns keys of the cluster in order: all in the range of the plan or, unless all is set, at least the wanted
+// ones that exist. It sets p.Present.
+func (p *Plan) present(
+	ctx context.Context, st *patient, wanted iter.Seq2[Key, error], all bool,
+) (found iter.Seq2[client.KeyValue, error], err error) {
+	if all || p.Backup.Count > fewKeys {
+		p.Present, found, err = st.scan(ctx, p.Keys, Read{}, false)
 		return found, err
 	}
 	var keys []string

@@ -40,15 +40,14 @@ func TestImport(t *testing.T) {
 		value := strings.Repeat("v", 10_000)
 		from, to := filled("k", int(n), value), filled("k", 10, "old")
 		to.set("k00010", value, 0)
-		to.set("k00011", "lock", 1)
+		to.set("k00011", value, 1) // loses its lease
 		to.set("k00011/other", "stays", 0)
 		to.set("k00011/lock", "stays", 1)
 		to.set(fmt.Sprintf("k%05d", n-1), "the last key of the import", 0)
 		want := to.values()
 		maps.Copy(want, from.values())
-		want["k00011"] = "lock"
 		p := importPlan(t, to, shuffled(from))
-		if p.Added != n-13 || p.Put != n-2 || p.Same != 1 || p.Leased != 1 || p.Delete != 0 ||
+		if p.Added != n-13 || p.Put != n-1 || p.Same != 1 || p.Detached != 1 || p.Delete != 0 ||
 			p.Backup.Count != n || p.Present.Revision != to.revision() {
 			t.Errorf("%d keys: %d added, %d put, %d same, %d leased, %d deleted", n, p.Added, p.Put, p.Same, p.Leased, p.Delete)
 		}

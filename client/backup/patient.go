@@ -56,11 +56,21 @@ func newPatient(st Store) *patient {
 // txn executes a transaction that may be executed twice: one that only reads, or whose conditions are false after it.
 // unsure reports whether an earlier attempt may have been executed. On etcd, no write is repeated.
 func (p *patient) txn(ctx context.Context, t client.Txn) (r client.TxnResult, unsure bool, err error) {
-	reasons := unsteady
+	return p.txnOf(ctx, func() client.Txn { return t })
+}
+
+// txnOf is txn for a transaction that is built again for each repetition, because a time to live runs meanwhile.
+func (p *patient) txnOf(ctx context.Context, build func() client.Txn) (r client.TxnResult, unsure bool, err error) {
+	t, reasons := build(), unsteady
 	if len(t.If) > 0 && isEtcd(ctx, p.store) {
 		reasons = nil
 	}
+	attempted := false
 	done, err := p.repeat(ctx, reasons, func(ctx context.Context) (err error) {
+		if attempted {
+			t = build()
+		}
+		attempted = true
 		r, err = p.store.Txn(ctx, t)
 		unsure = unsure || err != nil && client.OutcomeOf(err) == client.Unknown
 		return err

@@ -2,9 +2,11 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"time"
 
 	"kv/client"
 )
@@ -14,17 +16,23 @@ import (
 type Plan struct {
 	// Backup describes the backup. For an import it has only the number of keys and their range.
 	Backup Summary
+	// Keys is the range in which the plan changes keys. For a transfer, it is the source.
+	Keys client.Range
 	// Present has the revision of the cluster with which the backup was compared.
 	Present client.Header
 	// Put, Delete, Same and Leased are the numbers of keys of each Kind.
 	Put, Delete, Same, Leased uint64
 	// Added is how many of the keys to put are not in the cluster.
 	Added uint64
+	// Count is the number of keys that the backup has in that range, and Expired how many of them have expired.
+	Count, Expired uint64
+	// Detached is how many of the keys to put lose the lease that they have in the cluster.
+	Detached uint64
 
 	transfer *transfer // nil unless the plan is from NewTransferPlan
 	isImport bool
 	txnBytes int    // the most in the one transaction of an import
-	spool    *spool // the changes; the tag is a Kind, plus grows, and the number a ModRevision
+	spool    *spool // the changes; the tag is a Kind with marks, and the number a ModRevision
 	size     int    // of all changes in a transaction
 	growth   int64  // of all changes
 	written  int64  // the keys to put, as the quota counts them
@@ -32,51 +40,98 @@ type Plan struct {
 	longestKey, longestValue *Difference
 }
 
-// grows marks a change in the spool that makes the store larger.
-const grows = 0x80
+// The marks of a change in the spool.
+const (
+	grows      = 0x80 // it makes the store larger
+	hasLease   = 0x40
+	keepsLease = 0x20
+	marks      = grows | hasLease | keepsLease
+)
+
+// ErrNotCovered is the error of NewRangePlan for a backup of other keys. A restore would delete the keys that it lacks.
+var ErrNotCovered = errors.New("the backup does not cover these keys")
 
 // NewPlan compares a backup with the keys of the cluster in the same range, and keeps the
 // differences in a temporary file or, if it cannot write one, in memory. It changes nothing.
 // progress is called from time to time with the number of compared keys; it may be nil. Errors:
 // those of Reader and client.List.
 func NewPlan(ctx context.Context, st Store, r io.Reader, progress func(keys uint64)) (*Plan, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	rd, err := NewReader(r)
 	if err != nil {
 		return nil, err
 	}
+	return NewRangePlan(ctx, st, rd, rd.Head().Keys, progress)
+}
+
+// NewRangePlan is NewPlan for a part of a backup, of which no key has been read yet. Neither it nor its plan reads or
+// writes a key outside the range. Errors: ErrNotCovered, and those of NewPlan.
+func NewRangePlan(
+	ctx context.Context, st Store, rd *Reader, keys client.Range, progress func(keys uint64),
+) (*Plan, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	saved := rd.Head().Keys
+	endsLater := saved.To != "" && (keys.To == "" || keys.To > saved.To)
+	if keys.From < saved.From || endsLater {
+		return nil, ErrNotCovered
+	}
 	if h := rd.Head(); h.StaleAt != "" && h.ClusterID == "" { // a member learns the ID from its first entry
 		return nil, fmt.Errorf("%w: %s had not loaded its keys when the backup was made", ErrDamaged, h.StaleAt)
 	}
-	present, found, err := newPatient(st).scan(ctx, rd.Head().Keys, Read{}, false)
+	present, found, err := newPatient(st).scan(ctx, keys, Read{}, false)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Present: present, spool: new(spool)}
-	if err := p.addAll(compare(rd.All(), found), progress); err != nil {
+	p := &Plan{Keys: keys, Present: present, spool: new(spool)}
+	if err := p.addAll(compare(p.wanted(rd), found), progress); err != nil {
 		return nil, err
 	}
 	p.Backup = rd.Summary()
 	return p, nil
 }
 
+// wanted yields the keys of a backup that the plan restores. It reads the whole file, for its checksum.
+func (p *Plan) wanted(rd *Reader) iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
+		sameCluster := rd.Head().ClusterID == p.Present.ClusterID
+		for k, err := range rd.Keys() {
+			if err == nil && (!p.Keys.Contains(k.Key) || isLock(k.KeyValue)) {
+				continue
+			}
+			if !sameCluster { // where the same ID is another lease
+				k.Lease = 0
+			}
+			if !yield(k, err) {
+				return
+			}
+		}
+	}
+}
+
 // addAll adds changes to the plan, and closes it after an error.
 func (p *Plan) addAll(changes iter.Seq2[change, error], progress func(keys uint64)) error {
+	compared := uint64(0)
 	for c, err := range changes {
 		if err != nil {
 			_ = p.Close() // the first error says why
 			return err
 		}
 		p.add(c)
-		if n := p.Put + p.Delete + p.Same + p.Leased; progress != nil && n%progressEvery == 0 {
-			progress(n)
+		compared++
+		if progress != nil && compared%progressEvery == 0 {
+			progress(compared)
 		}
 	}
 	return nil
 }
 
 func (p *Plan) add(c change) {
+	if c.wanted {
+		p.Count++
+	}
+	if c.expired {
+		p.Expired++
+	}
 	switch c.Kind {
 	case Put:
 		p.addPut(c.Difference)
@@ -85,8 +140,10 @@ func (p *Plan) add(c change) {
 	case Leased:
 		p.Leased++
 		return
-	default:
+	case Same:
 		p.Same++
+		return
+	case Expired:
 		return
 	}
 	p.size += c.size()
@@ -95,6 +152,15 @@ func (p *Plan) add(c change) {
 	if c.growth > 0 {
 		e.tag |= grows
 	}
+	if c.hasLease {
+		e.tag |= hasLease
+	}
+	if c.KeepsLease {
+		e.tag |= keepsLease
+	}
+	if !c.Expires.IsZero() {
+		e.expires = c.Expires.UnixMilli()
+	}
 	p.spool.add(e)
 }
 
@@ -102,16 +168,19 @@ func (p *Plan) addPut(d Difference) {
 	if p.Put++; d.ModRevision == 0 {
 		p.Added++
 	}
+	if d.hasLease && !d.KeepsLease {
+		p.Detached++
+	}
 	p.written += quotaBytes(client.KeyValue{Key: d.Key, Value: d.Value})
 	if p.longestKey == nil || len(d.Key) > len(p.longestKey.Key) {
 		p.longestKey = &Difference{Kind: Put, Key: d.Key}
 	}
 	if p.longestValue == nil || len(d.Value) > len(p.longestValue.Value) {
-		p.longestValue = new(d)
+		p.longestValue = &Difference{Kind: Put, Key: d.Key, Value: d.Value}
 	}
 }
 
-// IsImport reports whether the plan is from NewImportPlan.
+// IsImport reports whether the plan is from NewImportPlan or NewPrunePlan.
 func (p *Plan) IsImport() bool { return p.isImport }
 
 // Changes returns the number of keys to change.
@@ -165,7 +234,14 @@ func (p *Plan) All() iter.Seq2[Difference, error] {
 
 // difference returns an entry of Plan.spool.
 func (e entry) difference() Difference {
-	return Difference{Kind: Kind(e.tag &^ grows), Key: e.key, Value: e.value, ModRevision: e.number, origin: e.origin}
+	d := Difference{
+		Kind: Kind(e.tag &^ marks), Key: e.key, Value: e.value, ModRevision: e.number, origin: e.origin,
+		hasLease: e.tag&hasLease != 0, KeepsLease: e.tag&keepsLease != 0,
+	}
+	if e.expires != 0 {
+		d.Expires = time.UnixMilli(e.expires)
+	}
+	return d
 }
 
 // Close deletes the temporary file.

@@ -41,9 +41,14 @@ type Reader struct {
 	sum      hash.Hash
 	n        int // lines read
 	last     string
+	body     bodyLine // reused for each line
 	summary  Summary
 	full     *fullState // nil unless the backup is full
 	ended    bool
+	format   uint64
+	// ahead is how far the time of the backup is in the future, which shows that one of two clocks is wrong. Each expiry
+	// is that much earlier, so that no key gets more time than it had left.
+	ahead time.Duration
 }
 
 const (
@@ -146,16 +151,28 @@ func (r *Reader) Head() Head { return r.summary.Head }
 // Summary describes the backup. It is complete after All has ended.
 func (r *Reader) Summary() Summary { return r.summary }
 
-// All yields the keys in order, except for those that have a lease. It can be used once. If the
-// backup is damaged, an error that wraps ErrDamaged comes last.
-func (r *Reader) All() iter.Seq2[client.KeyValue, error] {
-	return func(yield func(client.KeyValue, error) bool) {
+// Keys yields the keys in order, also those that have expired. It can be used once. If the backup is damaged, an error
+// that wraps ErrDamaged comes last.
+func (r *Reader) Keys() iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
 		for !r.ended {
-			kv, err := r.next()
-			if r.ended = r.ended || err != nil; r.ended && err == nil {
+			k, err := r.next()
+			if r.ended && err == nil {
 				return
 			}
-			if kv.Lease == 0 && !yield(kv, err) {
+			r.ended = r.ended || err != nil
+			if !yield(k, err) {
+				return
+			}
+		}
+	}
+}
+
+// All is Keys for a caller that cannot keep an expiry: it yields only the keys without a lease.
+func (r *Reader) All() iter.Seq2[client.KeyValue, error] {
+	return func(yield func(client.KeyValue, error) bool) {
+		for k, err := range r.Keys() {
+			if k.Lease == 0 && !yield(k.KeyValue, err) {
 				return
 			}
 		}
@@ -177,6 +194,7 @@ type headLine struct {
 	ToBase64   []byte    `json:"to_base64"`
 	StaleAt    string    `json:"stale_at"`
 
+	Full           bool   `json:"full"`
 	QuotaBytes     uint64 `json:"quota_bytes"`
 	HistoryChanges uint64 `json:"history_changes"`
 	HistoryBytes   uint64 `json:"history_bytes"`
@@ -211,7 +229,8 @@ func (r *Reader) readHead() error {
 	r.confirm(line)
 	r.summary.Head = Head{Cluster: h.Cluster, ClusterID: h.ClusterID, Revision: h.Revision, Time: h.Time, StaleAt: h.StaleAt,
 		Keys: client.Range{From: either(h.From, h.FromBase64), To: either(h.To, h.ToBase64)}}
-	if number.Format != formatFull {
+	r.format, r.ahead = number.Format, max(time.Until(h.Time), 0)
+	if number.Format != formatFull && !h.Full {
 		return nil
 	}
 	if h.Revision == 0 || r.summary.Keys != (client.Range{}) {
@@ -221,7 +240,7 @@ func (r *Reader) readHead() error {
 	head := &kvv1.BackupHead{
 		Revision: h.Revision, QuotaBytes: h.QuotaBytes, HistoryLimits: history, ClusterId: h.ClusterID, TimeMs: h.Time.UnixMilli(), Ca: h.CA,
 	}
-	r.summary.Full, r.full = true, &fullState{head: head, used: make(map[uint64]bool)}
+	r.summary.Full, r.full = true, &fullState{head: head}
 	return nil
 }
 
@@ -242,43 +261,53 @@ type bodyLine struct {
 	ModRevision    uint64  `json:"mod_revision"`
 	Version        uint64  `json:"version"`
 
-	Keys   *uint64 `json:"keys"`
-	Leased uint64  `json:"leased"`
+	// Lease and Expires are also those of a line with a lease.
+	Lease   uint64     `json:"lease,string"`
+	Expires *time.Time `json:"expires"`
+
+	Keys    *uint64 `json:"keys"`
+	Leased  uint64  `json:"leased"`
+	Locks   uint64  `json:"locks"`
+	LeftOut uint64  `json:"left_out"`
 
 	fullLine
 }
 
 // next reads a key. After the last one it checks the end of the backup and sets r.ended.
-func (r *Reader) next() (client.KeyValue, error) {
+func (r *Reader) next() (Key, error) {
 	for {
 		text, err := r.needLine()
 		if err != nil {
-			return client.KeyValue{}, err
+			return Key{}, err
 		}
-		var l bodyLine
-		if err := json.Unmarshal(text, &l); err != nil {
-			return client.KeyValue{}, r.invalid("is not valid")
+		l := &r.body
+		*l = bodyLine{}
+		if err := json.Unmarshal(text, l); err != nil {
+			return Key{}, r.invalid("is not valid")
 		}
 		r.confirm(text)
 		switch {
 		case l.Keys != nil:
 			r.ended = true
-			return client.KeyValue{}, r.readFoot(&l)
+			return Key{}, r.readFoot(l)
 		case r.full != nil && l.User != nil:
-			err = r.readUser(&l)
+			err = r.readUser(l)
 		case r.full != nil && l.TTL != nil:
-			err = r.readLease(&l)
+			err = r.readLease(l)
 		default:
-			return r.keyOf(&l)
+			return r.keyOf(l)
 		}
 		if err != nil {
-			return client.KeyValue{}, err
+			return Key{}, err
 		}
 	}
 }
 
-func (r *Reader) keyOf(l *bodyLine) (client.KeyValue, error) {
-	kv := client.KeyValue{CreateRevision: l.CreateRevision, ModRevision: l.ModRevision, Version: l.Version, Value: l.ValueBase64}
+func (r *Reader) keyOf(l *bodyLine) (Key, error) {
+	kv := Key{KeyValue: client.KeyValue{
+		Value: l.ValueBase64, Lease: client.LeaseID(l.Lease),
+		CreateRevision: l.CreateRevision, ModRevision: l.ModRevision, Version: l.Version,
+	}}
 	if kv.Key = string(l.KeyBase64); l.Key != nil {
 		kv.Key = *l.Key
 	}
@@ -287,21 +316,28 @@ func (r *Reader) keyOf(l *bodyLine) (client.KeyValue, error) {
 	}
 	switch {
 	case kv.Key == "" || kv.Value == nil:
-		return client.KeyValue{}, r.damaged("has no key or no value")
+		return Key{}, r.damaged("has no key or no value")
 	case kv.Key <= r.last:
-		return client.KeyValue{}, r.damaged("has a key that is out of order")
+		return Key{}, r.damaged("has a key that is out of order")
 	case !r.summary.Keys.Contains(kv.Key):
-		return client.KeyValue{}, r.damaged("has a key outside the range of the backup")
-	}
-	if r.full != nil {
-		kv.Lease = client.LeaseID(l.Lease)
-		if err := r.checkFullKey(kv); err != nil {
-			return client.KeyValue{}, err
+		return Key{}, r.damaged("has a key outside the range of the backup")
+	case r.full != nil:
+		if err := r.readFullKey(&kv); err != nil {
+			return Key{}, err
 		}
+	case (l.Lease == 0) != (l.Expires == nil):
+		return Key{}, r.damaged("has a lease without an expiry, or an expiry without a lease")
+	case l.Expires != nil:
+		kv.Expires = r.expiry(*l.Expires)
 	}
 	r.last = kv.Key
 	r.summary.Count++
 	return kv, nil
+}
+
+// expiry returns a time of expiry in the backup by the clock of this process. The result is never the zero Time.
+func (r *Reader) expiry(t time.Time) time.Time {
+	return time.UnixMilli(max(t.Add(-r.ahead).UnixMilli(), 1))
 }
 
 // readFoot checks the number of keys and the checksum, and that the file ends after it.
@@ -309,12 +345,16 @@ func (r *Reader) readFoot(l *bodyLine) error {
 	if *l.Keys != r.summary.Count {
 		return r.damaged("says that there are %d keys, but there are %d", *l.Keys, r.summary.Count)
 	}
-	if r.full != nil {
+	switch s := &r.summary; {
+	case r.full != nil:
 		if err := r.checkFullFoot(l); err != nil {
 			return err
 		}
+	case r.format == formatKeys:
+		s.Leased, s.LeftOut = l.Leased, l.Leased
+	default:
+		s.Leased, s.Locks, s.LeftOut = l.Leased, l.Locks, l.LeftOut
 	}
-	r.summary.Leased = l.Leased
 	var want bytes.Buffer
 	(&writer{w: &want, sum: r.sum}).checksum()
 	text, err := r.needLine()

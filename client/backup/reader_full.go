@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"time"
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
@@ -16,9 +17,27 @@ var ErrNotFull = errors.New("the file is not a full backup: it has keys, but no 
 // fullState is what a Reader has read of a full backup beside its keys.
 type fullState struct {
 	head   *kvv1.BackupHead
-	users  []*kvv1.User        // by name
-	leases []*kvv1.BackupLease // by ID
-	used   map[uint64]bool     // the IDs of the leases that have a key
+	users  []*kvv1.User // by name
+	leases []savedLease // by ID
+}
+
+// savedLease is a lease of a full backup.
+type savedLease struct {
+	id, ttl, owner uint64 // ttl in milliseconds
+	expires        time.Time
+	ephemeral      bool // a put with a TTL has granted it
+	used           bool // it has a key
+	dropped        bool // it has expired, so Parts leaves it out
+}
+
+// lease returns the lease with an ID, or nil.
+func (s *fullState) lease(id client.LeaseID) *savedLease {
+	byID := func(l savedLease, id uint64) int { return cmp.Compare(l.id, id) }
+	i, found := slices.BinarySearchFunc(s.leases, uint64(id), byID)
+	if !found {
+		return nil
+	}
+	return &s.leases[i]
 }
 
 // fullLine has the fields of a bodyLine that only a full backup has.
@@ -32,7 +51,6 @@ type fullLine struct {
 	WriteBase64  [][]byte `json:"write_base64"`
 	Fingerprints []string `json:"fingerprints"`
 
-	Lease     uint64  `json:"lease,string"` // also of a key
 	TTL       *uint64 `json:"ttl_ms"`
 	Owner     uint64  `json:"owner,string"`
 	Ephemeral bool    `json:"ephemeral"`
@@ -67,16 +85,22 @@ func (r *Reader) readLease(l *bodyLine) error {
 	switch {
 	case l.Lease == 0 || *l.TTL == 0:
 		return r.damaged("has a lease without an ID or a time to live")
-	case r.summary.Count > 0, len(leases) > 0 && leases[len(leases)-1].GetLease() >= l.Lease:
+	case r.summary.Count > 0, len(leases) > 0 && leases[len(leases)-1].id >= l.Lease:
 		return r.damaged("has a lease that is out of order")
 	}
-	r.full.leases = append(leases, &kvv1.BackupLease{Lease: l.Lease, TtlMs: *l.TTL, Owner: l.Owner, Ephemeral: l.Ephemeral})
+	expires := time.UnixMilli(r.summary.Time.UnixMilli() + int64(*l.TTL)) // the latest that is possible
+	if l.Expires != nil {
+		expires = *l.Expires
+	}
+	r.full.leases = append(leases, savedLease{
+		id: l.Lease, ttl: *l.TTL, owner: l.Owner, expires: r.expiry(expires), ephemeral: l.Ephemeral,
+	})
 	r.summary.Leases++
 	return nil
 }
 
-// checkFullKey checks what a new cluster needs of a key, which keeps its revisions and its lease there.
-func (r *Reader) checkFullKey(kv client.KeyValue) error {
+// readFullKey checks what a new cluster needs of a key, which keeps its revisions and its lease there. It sets the expiry.
+func (r *Reader) readFullKey(kv *Key) error {
 	if kv.CreateRevision == 0 || kv.CreateRevision > kv.ModRevision || kv.ModRevision > r.summary.Revision ||
 		kv.Version == 0 || kv.Version-1 > kv.ModRevision-kv.CreateRevision {
 		return r.damaged("has a key with impossible revisions")
@@ -84,11 +108,14 @@ func (r *Reader) checkFullKey(kv client.KeyValue) error {
 	if kv.Lease == 0 {
 		return nil
 	}
-	byID := func(l *kvv1.BackupLease, id uint64) int { return cmp.Compare(l.GetLease(), id) }
-	if _, ok := slices.BinarySearchFunc(r.full.leases, uint64(kv.Lease), byID); !ok {
+	lease := r.full.lease(kv.Lease)
+	if lease == nil {
 		return r.damaged("has a key whose lease is missing")
 	}
-	r.full.used[uint64(kv.Lease)] = true
+	lease.used, kv.Expires = true, lease.expires
+	if isLock(kv.KeyValue) {
+		r.summary.Locks++
+	}
 	r.summary.Leased++
 	return nil
 }
@@ -98,8 +125,8 @@ func (r *Reader) checkFullFoot(l *bodyLine) error {
 		return r.damaged("has the wrong number of users, leases or keys with a lease")
 	}
 	for _, lease := range r.full.leases {
-		if lease.GetEphemeral() && !r.full.used[lease.GetLease()] {
-			return r.damaged("ends the keys, but that of lease %d is missing", lease.GetLease())
+		if lease.ephemeral && !lease.used {
+			return r.damaged("ends the keys, but that of lease %d is missing", lease.id)
 		}
 	}
 	return nil
@@ -111,55 +138,75 @@ const (
 	partBytes    = 256 << 10
 )
 
-// Parts yields all of a full backup, as a new cluster takes it. It can be used once, in place of All. If the backup is
-// damaged or not full, an error that wraps ErrDamaged or ErrNotFull comes last.
+// Parts yields a full backup as a new cluster takes it. A key that was put with a TTL gets the time that is left, and is
+// left out if it has expired. So are the keys of locks and elections. A granted lease has its whole time to live, because
+// its owner could not renew it meanwhile.
+//
+// Parts can be used once, in place of Keys. If the backup is damaged or not full, an error that wraps ErrDamaged or
+// ErrNotFull comes last.
 func (r *Reader) Parts() iter.Seq2[*kvv1.BackupPart, error] {
 	return func(yield func(*kvv1.BackupPart, error) bool) {
 		if r.full == nil {
 			yield(nil, ErrNotFull)
 			return
 		}
-		part, err := r.nextKeys() // the users and leases come before them
-		for before := range r.full.parts() {
-			if err == nil && !yield(before, nil) {
-				return
+		k, err := r.next() // the users and leases come before it
+		if err == nil && !r.full.yieldParts(yield) {
+			return
+		}
+		part, size := new(kvv1.BackupPart), 0
+		for ; err == nil && !r.ended; k, err = r.next() {
+			if !r.full.keeps(k.KeyValue) {
+				continue
 			}
+			if len(part.Kvs) == partElements || size >= partBytes {
+				if !yield(part, nil) {
+					return
+				}
+				part, size = new(kvv1.BackupPart), 0
+			}
+			size += len(k.Key) + len(k.Value)
+			part.Kvs = append(part.Kvs, &kvv1.KeyValue{
+				Key: []byte(k.Key), Value: k.Value, Lease: uint64(k.Lease),
+				CreateRevision: k.CreateRevision, ModRevision: k.ModRevision, Version: k.Version,
+			})
 		}
-		for yield(part, err) && err == nil && !r.ended {
-			part, err = r.nextKeys()
-		}
-	}
-}
-
-// parts yields the head, the users and the leases.
-func (s *fullState) parts() iter.Seq[*kvv1.BackupPart] {
-	return func(yield func(*kvv1.BackupPart) bool) {
-		more := yield(&kvv1.BackupPart{Head: s.head})
-		for users := range slices.Chunk(s.users, 1) {
-			more = more && yield(&kvv1.BackupPart{Users: users})
-		}
-		for leases := range slices.Chunk(s.leases, partElements) {
-			more = more && yield(&kvv1.BackupPart{Leases: leases})
-		}
-	}
-}
-
-// nextKeys reads as many keys as make a part.
-func (r *Reader) nextKeys() (*kvv1.BackupPart, error) {
-	part := new(kvv1.BackupPart)
-	for size := 0; len(part.Kvs) < partElements && size < partBytes; {
-		kv, err := r.next()
 		if err != nil {
-			return nil, err
+			part = nil
 		}
-		if r.ended {
-			break
-		}
-		size += len(kv.Key) + len(kv.Value)
-		part.Kvs = append(part.Kvs, &kvv1.KeyValue{
-			Key: []byte(kv.Key), Value: kv.Value, Lease: uint64(kv.Lease),
-			CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version,
-		})
+		yield(part, err)
 	}
-	return part, nil
+}
+
+// yieldParts yields the head, the users and the leases, and decides which leases have expired.
+func (s *fullState) yieldParts(yield func(*kvv1.BackupPart, error) bool) (more bool) {
+	more = yield(&kvv1.BackupPart{Head: s.head}, nil)
+	for users := range slices.Chunk(s.users, 1) {
+		more = more && yield(&kvv1.BackupPart{Users: users}, nil)
+	}
+	for leases := range slices.Chunk(s.leases, partElements) {
+		part := new(kvv1.BackupPart)
+		for i, l := range leases {
+			if l.ephemeral && hasExpired(l.expires) {
+				leases[i].dropped = true
+				continue
+			}
+			if l.ephemeral {
+				l.ttl = uint64(timeLeft(l.expires).Milliseconds())
+			}
+			lease := &kvv1.BackupLease{Lease: l.id, TtlMs: l.ttl, Owner: l.owner, Ephemeral: l.ephemeral}
+			part.Leases = append(part.Leases, lease)
+		}
+		more = more && yield(part, nil)
+	}
+	return more
+}
+
+// keeps reports whether a new cluster gets a key. An ephemeral lease cannot be without its key, whatever that is named.
+func (s *fullState) keeps(kv client.KeyValue) bool {
+	if kv.Lease == 0 {
+		return true
+	}
+	lease := s.lease(kv.Lease)
+	return !lease.dropped && (lease.ephemeral || !isLock(kv))
 }

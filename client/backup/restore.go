@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"time"
 
 	"kv/client"
 )
@@ -16,10 +17,16 @@ func (restoreRules) txnOf(batch []Difference) client.Txn {
 	var t client.Txn
 	for _, d := range batch {
 		t.If = append(t.If, client.ModRevisionIs(d.Key, d.ModRevision))
-		if d.Kind == Delete {
+		switch expired := hasExpired(d.Expires); { // since the comparison
+		case expired && d.KeepsLease: // the key of the store is spared
+		case expired, d.Kind == Delete:
 			t.Then = append(t.Then, client.OpDelete(d.Key))
-		} else {
+		case d.KeepsLease:
+			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.KeepLease()))
+		case d.Expires.IsZero():
 			t.Then = append(t.Then, client.OpPut(d.Key, d.Value))
+		default:
+			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.WithTTL(timeLeft(d.Expires))))
 		}
 	}
 	return t
@@ -33,11 +40,18 @@ func (r restoreRules) settle(ctx context.Context, store *patient, batch []Differ
 	s.header, err = store.lookUp(ctx, keys, func(now *client.KeyValue) {
 		d := batch[0]
 		batch = batch[1:]
+		leased := d.KeepsLease || !d.Expires.IsZero()
 		switch {
 		case now == nil && d.Kind == Delete,
-			now != nil && d.Kind == Put && now.Lease == 0 && bytes.Equal(now.Value, d.Value):
+			now != nil && d.Kind == Put && (now.Lease != 0) == leased && bytes.Equal(now.Value, d.Value):
 			s.done = append(s.done, d)
 		case revisionOf(now) == d.ModRevision:
+			s.todo = append(s.todo, d)
+		case now == nil && d.hasLease: // the end of its lease is not the write of another client
+			if d.KeepsLease && d.Expires.IsZero() { // it was the lease of the backup
+				d.Expires = time.Now()
+			}
+			d.ModRevision, d.hasLease, d.KeepsLease = 0, false, false
 			s.todo = append(s.todo, d)
 		default:
 			s.changed = append(s.changed, d)

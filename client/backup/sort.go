@@ -15,7 +15,7 @@ const (
 	// runBytes is the memory in which a sorter sorts.
 	runBytes = 8 << 20
 	// entryBytes is about the memory that an entry takes beside its key and value.
-	entryBytes = 80
+	entryBytes = 96
 )
 
 // sorter sorts more entries than fit into memory, by key and then by number. It writes sorted runs to a spool and

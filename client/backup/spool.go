@@ -19,11 +19,12 @@ const spoolBuffer = 64 << 10
 
 // entry is a key in a spool. The user of the spool gives tag and number their meaning.
 type entry struct {
-	key    string
-	value  []byte
-	tag    byte
-	number uint64
-	origin origin
+	key     string
+	value   []byte
+	tag     byte
+	number  uint64
+	origin  origin
+	expires int64 // Unix time in milliseconds; 0 for never
 }
 
 // spool is a list of entries that may be larger than memory. It keeps them in a temporary file, and in memory if
@@ -40,10 +41,11 @@ type spool struct {
 // size returns the position of the next entry.
 func (s *spool) size() int64 { return s.stored + int64(len(s.tail)) }
 
-// add appends an entry: tag, number, origin, key and value, both with their lengths.
+// add appends an entry: tag, number, origin, expiry, key and value, both with their lengths.
 func (s *spool) add(e entry) {
 	b := binary.AppendUvarint(append(s.tail, e.tag), e.number)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, e.origin.revision), uint64(e.origin.lease))
+	b = binary.AppendVarint(b, e.expires)
 	b = append(binary.AppendUvarint(b, uint64(len(e.key))), e.key...)
 	s.tail = append(binary.AppendUvarint(b, uint64(len(e.value))), e.value...)
 	if len(s.tail) >= spoolBuffer && !s.inMemory {
@@ -106,6 +108,9 @@ func readEntry(in *bufio.Reader) (e entry, err error) {
 		if err == nil {
 			*number, err = binary.ReadUvarint(in)
 		}
+	}
+	if err == nil {
+		e.expires, err = binary.ReadVarint(in)
 	}
 	if err == nil {
 		key, err = readBytes(in)

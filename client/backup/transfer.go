@@ -9,7 +9,8 @@ import (
 	"kv/client"
 )
 
-// Transfer copies or moves keys within a cluster, with their leases.
+// Transfer copies or moves keys within a cluster, with their leases. It leaves the keys of locks and elections alone,
+// and Plan.Leased counts them.
 type Transfer struct {
 	// From and To are keys or, with Prefix, prefixes of which neither begins with the other.
 	From, To string
@@ -62,6 +63,7 @@ func NewTransferPlan(ctx context.Context, st Store, t Transfer, progress func(ke
 		p.txnBytes = mostEtcdBytes
 	}
 	p.Backup.Keys, p.Backup.Count = t.keys(t.From), p.Changes()+p.Same
+	p.Keys = p.Backup.Keys
 	conditions := p.Changes() * p.transfer.conditionsPerKey()
 	if t.Move && t.Prefix {
 		conditions++
@@ -122,6 +124,9 @@ func (t *transfer) changes(sources, targets iter.Seq2[client.KeyValue, error]) i
 				found = nil
 			}
 			c := t.changeOf(source, found)
+			if isLock(source) || (found != nil && isLock(*found)) {
+				c.Kind = Leased
+			}
 			t.leased = t.leased || c.Kind == Put && source.Lease != 0
 			if !yield(c, nil) {
 				return
@@ -197,7 +202,9 @@ func (t *transfer) countLeft(ctx context.Context, store *patient, r Result) (Res
 		if err != nil {
 			return r, err
 		}
-		r.noteChanged(kv.Key)
+		if !isLock(kv) {
+			r.noteChanged(kv.Key)
+		}
 	}
 	return r, nil
 }

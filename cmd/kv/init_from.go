@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -25,19 +26,19 @@ func (s streams) initializeFrom(ctx context.Context, run node.Init, timeout time
 		return nil, err
 	}
 	defer file.Close()
-	b, err := backup.Verify(file)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	if !b.Full {
-		return nil, fmt.Errorf("%s: %w; run `kv init` without -from, and then `kv restore`", name, backup.ErrNotFull)
-	}
 	run.From = func(yield func(*kvv1.BackupPart, error) bool) {
 		if r, err := backup.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)); err != nil {
 			yield(nil, err)
 		} else {
 			r.Parts()(yield)
 		}
+	}
+	b, err := readSeed(file)
+	if errors.Is(err, backup.ErrNotFull) {
+		return nil, fmt.Errorf("%s: %w; run `kv init` without -from, and then `kv restore`", name, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	cluster, err := s.initialize(ctx, run, timeout)
 	if err != nil {
@@ -47,11 +48,40 @@ func (s streams) initializeFrom(ctx context.Context, run node.Init, timeout time
 	return initialized(ctx, run, cluster), nil
 }
 
+// seed is a full backup, with the numbers of keys and leases that a new cluster gets of it.
+type seed struct {
+	backup.Summary
+	keys, leases, expired uint64
+}
+
+// readSeed checks a whole file.
+func readSeed(file io.Reader) (s seed, _ error) {
+	r, err := backup.NewReader(file)
+	if err != nil {
+		return s, err
+	}
+	for part, err := range r.Parts() {
+		if err != nil {
+			return s, err
+		}
+		s.keys += uint64(len(part.GetKvs()))
+		s.leases += uint64(len(part.GetLeases()))
+	}
+	s.Summary = r.Summary()
+	s.expired = s.Count - min(s.keys+s.Locks, s.Count)
+	return s, nil
+}
+
 // noteRestored says what a restored cluster has, and what its operator must still do.
-func (s streams) noteRestored(b backup.Summary, secured, otherCA bool) {
+func (s streams) noteRestored(b seed, secured, otherCA bool) {
 	out := s.remarks()
 	fmt.Fprintf(out, "Restored %s, %s and %s, as cluster %s had them at %s.\n",
-		print.Count(b.Count, "key"), print.Count(b.Leases, "lease"), print.Count(b.Users, "user"), syntax.Quote(b.Cluster), b.Time.Format(time.RFC3339))
+		print.Count(b.keys, "key"), print.Count(b.leases, "lease"), print.Count(b.Users, "user"),
+		syntax.Quote(b.Cluster), b.Time.Format(time.RFC3339))
+	if b.keys < b.Count {
+		fmt.Fprintf(out, "Left out %s that expired since, and %s of locks and elections.\n",
+			print.Count(b.expired, "key"), print.Count(b.Locks, "key"))
+	}
 	switch {
 	case otherCA:
 		fmt.Fprintln(out, "warning: this secret has another CA than the saved cluster, so no old credentials work. "+

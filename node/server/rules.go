@@ -56,7 +56,7 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 	case *kvv1.KeepAliveLeaseRequest:
 		return rule{class: priority, leader: true}, checkLease(r.GetLease())
 	case *kvv1.ListLeasesRequest:
-		return rule{class: normal, leader: true}, nil
+		return rule{class: normal, leader: r.GetConsistency() != kvv1.Consistency_CONSISTENCY_STALE}, nil
 
 	case *kvv1.AddUserRequest, *kvv1.SetGrantsRequest, *kvv1.RemoveUserRequest, *kvv1.CreateTokenRequest:
 		return rule{class: priority, leader: true, write: true}, nil // an overload must not keep its cause from being removed

@@ -78,15 +78,21 @@ func revisionWithAllWrites(ctx context.Context, c *client.Client, member string,
 	return max(s.Revision, log.GetHeader().GetRevision()), true
 }
 
-// noteSaved remarks what saved keys may lack.
-func noteSaved(env *command.Env, s backup.Summary) {
+// noteSaved remarks what saved keys may lack. why is the reason for which keys with a lease were left out.
+func noteSaved(env *command.Env, s backup.Summary, why string) {
 	if s.StaleAt != "" {
 		env.Note("%s answered from its own state, which may be old.", s.StaleAt)
 	}
-	if s.Leased > 0 && !s.Full {
-		env.Note("Skipped %s with a lease.", print.Count(s.Leased, "key"))
+	if s.Locks > 0 && !s.Full {
+		env.Note("Skipped %s of locks and elections.", print.Count(s.Locks, "key"))
+	}
+	if n := expiryUnknown(s); n > 0 {
+		env.Note("Skipped %s, because %s.", print.Count(n, "expiring key"), why)
 	}
 }
+
+// expiryUnknown returns how many keys with a lease a file lacks, apart from those of locks and elections.
+func expiryUnknown(s backup.Summary) uint64 { return s.LeftOut - min(s.Locks, s.LeftOut) }
 
 // writeFile writes all of a file or nothing.
 func writeFile(env *command.Env, name string, force bool, write func(io.Writer) error) error {
@@ -110,7 +116,7 @@ func apply(ctx context.Context, env *command.Env, p *backup.Plan) (backup.Result
 	defer endProgress(env)
 	c := env.Client
 	if p.Changes() > 0 {
-		c = unrecorded(env, p.Backup.Keys)
+		c = unrecorded(env, p.Keys)
 	}
 	r, err := p.Apply(ctx, backup.Of(c), func(r backup.Result) { showProgress(env, howFar(p, r)) })
 	if r.NotAdvanced != nil {

@@ -59,6 +59,12 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	if err != nil {
 		return nil, err
 	}
+	if plan.Leased > 0 && plan.Backup.Count == 0 {
+		return nil, command.Misuse("the keys of locks and elections cannot be %s or overwritten", t.past)
+	}
+	if plan.Leased > 0 {
+		env.Note("Skipped %s of locks and elections.", print.Count(plan.Leased, "key"))
+	}
 	if plan.Backup.Count == 0 {
 		return nil, notFound(ctx, env, t.From, t.Prefix)
 	}

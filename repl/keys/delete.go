@@ -59,7 +59,7 @@ func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Ra
 		}
 	}
 	r, err := unrecorded(env, keys).DeleteRange(ctx, keys, w.options()...)
-	noteDeleted(env, r.Deleted, &keys, r.Revision)
+	noteDeleted(ctx, env, r.Deleted, keys, r.Revision)
 	answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
 	for _, kv := range r.Prevs {
 		answer.Keys = append(answer.Keys, pairOf(&kv))

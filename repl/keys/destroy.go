@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"kv/client"
@@ -86,23 +87,23 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 	return l.KeyCount <= 1 || env.Confirm(fmt.Sprintf("Revoke lease %d and delete its %d keys?", id, l.KeyCount)), nil
 }
 
-// noteDeleted says how to get back the keys that the write with a revision has deleted. keys is nil unless they were a
-// range.
-func noteDeleted(env *command.Env, n uint64, keys *client.Range, revision uint64) {
+// noteDeleted says how to get back the keys of a range that the write with a revision has deleted.
+func noteDeleted(ctx context.Context, env *command.Env, n uint64, keys client.Range, revision uint64) {
 	if n > 0 {
-		env.Note("Deleted %s. %s", print.Count(n, "key"), undo(env, keys, revision-1))
+		how := undo(env, keys, revision-1) + beyondUndo(ctx, env, keys, revision-1)
+		env.Note("Deleted %s. %s", print.Count(n, "key"), how)
 	}
 }
 
 // noteTxn is noteDeleted for each range that a transaction has deleted.
-func noteTxn(env *command.Env, b *block, r client.TxnResult) {
+func noteTxn(ctx context.Context, env *command.Env, b *block, r client.TxnResult) {
 	ops := b.Then
 	if !r.Succeeded {
 		ops = b.Else
 	}
 	for i, result := range r.Results {
 		if ops[i].Range != nil {
-			noteDeleted(env, result.Deleted, ops[i].Range, r.Revision)
+			noteDeleted(ctx, env, result.Deleted, *ops[i].Range, r.Revision)
 		}
 	}
 }
@@ -111,14 +112,14 @@ func noteTxn(env *command.Env, b *block, r client.TxnResult) {
 // earlier revisions; see client.AdvanceRevision.
 const revisionJump = 1_000_000_000_000
 
-// noteRestored says how to undo a restore, also one that stopped on the way.
+// noteRestored says how to undo a restore or an import, also one that stopped on the way.
 func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r backup.Result) {
 	if r.Put+r.Delete == 0 {
 		return
 	}
 	p := check.plan
-	keys := p.Backup.Keys
-	how := undo(env, &keys, p.Present.Revision)
+	keys := p.Keys
+	how := undo(env, keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
 	switch {
 	case p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env):
@@ -127,20 +128,39 @@ func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r back
 	case r.Revision >= p.Present.Revision+revisionJump:
 		how = "The cluster had no keys before."
 	case check.isGone(ctx, env):
-		how = "There is no undo, because the history no longer reaches back to the start of this restore."
+		verb, _ := verbs(p)
+		how = "There is no undo, because the history no longer reaches back to the start of this " + verb + "."
+	case p.Detached > 0:
+		how += beyondUndo(ctx, env, keys, p.Present.Revision)
 	}
 	env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
 }
 
 // undo says how to bring keys back to a revision.
-func undo(env *command.Env, keys *client.Range, revision uint64) string {
+func undo(env *command.Env, keys client.Range, revision uint64) string {
 	const until = "To undo, until the history is compacted: "
-	if keys == nil || *keys != client.Prefix(keys.From) {
+	if keys != client.Prefix(keys.From) {
 		return fmt.Sprintf(until+"`%slist -rev %d` shows the old keys, and `%[1]srevert KEY %[2]d` restores one.",
 			env.LineStart, revision)
 	}
 	return fmt.Sprintf(until+"`%sbackup undo-%d.kv -rev %[2]d %s`, then `%[1]srestore undo-%[2]d.kv`.",
 		env.LineStart, revision, paste.Argument(keys.From)) + undoesLaterWrites(keys.From)
+}
+
+// beyondUndo says, after a space, how many keys of a revision an undo cannot bring back, because their leases have ended.
+// It is "" if there are none.
+func beyondUndo(ctx context.Context, env *command.Env, keys client.Range, revision uint64) string {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	o := backup.Options{Keys: keys, Read: backup.Read{Revision: revision}}
+	s, err := backup.Write(ctx, backup.Of(env.Client), io.Discard, o)
+	switch {
+	case err != nil:
+		return " It cannot bring back keys that were put with -ttl."
+	case s.LeftOut > 0:
+		return fmt.Sprintf(" It cannot bring back %s.", print.Count(s.LeftOut, "expiring key"))
+	}
+	return ""
 }
 
 // undoesLaterWrites returns the warning that follows the commands which take a whole prefix back.

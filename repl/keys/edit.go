@@ -66,7 +66,7 @@ func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) 
 	case len(edited) == 0:
 		return command.Unchanged + " `put KEY ''` stores an empty value.", nil
 	}
-	answer, err := write{revision: &before.ModRevision, lease: before.Lease}.put(ctx, env, key, edited)
+	answer, err := write{revision: &before.ModRevision, keepLease: before.Lease != 0}.put(ctx, env, key, edited)
 	if err != nil {
 		keep()
 	}

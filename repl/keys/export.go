@@ -67,7 +67,7 @@ var exportCommand = &command.Command{
 					return r.offerFormats(env, name, prefix, err)
 				}
 				saved = keys.Summary
-				noteSaved(env, saved)
+				noteSaved(env, saved, "only a backup holds an expiry")
 				return nil
 			}
 			if name == "-" {

@@ -85,7 +85,8 @@ var history = &command.Command{
 var revert = &command.Command{
 	Name: "revert", Args: "KEY REV", Help: "Restore an old value of a key.", Writes: true,
 	More: "REV is a revision, as `history` shows it, and not a version. If the key did not exist at that revision,\n" +
-		"it is deleted; a person is asked first. You can revert this change, too. The key has no lease afterwards.\n" +
+		"it is deleted; a person is asked first. You can revert this change, too. The key gets the lease that it\n" +
+		"had then. If that lease has ended, or the key belongs to a lock or an election, nothing changes.\n" +
 		"A revision that is older than the history works only if `history KEY` still lists it.",
 	Example: "revert greeting 12",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {

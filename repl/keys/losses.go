@@ -59,10 +59,13 @@ func confirmRevert(ctx context.Context, env *command.Env, key string, revision u
 	return ask(fact, fmt.Sprintf("Restore version %d?", then.KV.Version)), nil
 }
 
-// adviseOnRevert adds advice to the error of a revert to a compacted revision, in case the person meant a version. It
-// never advises the present version: that write would bring nothing back, and could push an older value out of the
-// history.
+// adviseOnRevert adds advice to the error of a revert. If the revision is compacted, the person may have meant a
+// version. It never advises the present version: that write would bring nothing back, and could push an older value out
+// of the history.
 func adviseOnRevert(ctx context.Context, env *command.Env, key string, revision uint64, err error) error {
+	if errors.Is(err, client.ErrLeaseNotFound) {
+		return refuseEndedLease(ctx, env, key, revision, err)
+	}
 	if !errors.Is(err, client.ErrCompacted) || !question.IsAsked(env) {
 		return err
 	}
@@ -96,8 +99,8 @@ func versionAdvice(ctx context.Context, env *command.Env, key string, number uin
 	return "", false
 }
 
-// confirmRestore reports whether to apply the plan of a restore. The question names the keys that it destroys.
-func confirmRestore(env *command.Env, p *backup.Plan) (bool, error) {
+// confirmPlan reports whether to apply the plan of a restore or an import. The question names the keys that it destroys.
+func confirmPlan(env *command.Env, p *backup.Plan) (bool, error) {
 	var deleted, overwritten lostKeys
 	if question.IsAsked(env) {
 		for d, err := range p.All() {
@@ -111,12 +114,14 @@ func confirmRestore(env *command.Env, p *backup.Plan) (bool, error) {
 			}
 		}
 	}
-	since := ""
-	if p.Backup.ClusterID == p.Present.ClusterID {
+	since, ask := "", " Restore?"
+	if p.IsImport() {
+		ask = " Import?"
+	} else if p.Backup.ClusterID == p.Present.ClusterID {
 		since = fmt.Sprintf(" written after revision %d", p.Backup.Revision)
 	}
 	losses := deleted.sentence("deletes", since) + overwritten.sentence("overwrites", since)
-	return env.Confirm(summary(p) + losses + " Restore?"), nil
+	return env.Confirm(summary(p) + losses + ask), nil
 }
 
 // lostKeys counts keys, and keeps those that were written last. A person is least likely to know of these.

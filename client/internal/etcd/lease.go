@@ -66,7 +66,7 @@ func (s server) revoke(ctx context.Context, r *kvv1.RevokeLeaseRequest) (*kvv1.R
 	if r.Lease == 0 {
 		return nil, kverr.ErrInvalid.Withf("the lease ID must not be 0")
 	}
-	before, err := s.leaseStatus(aside(ctx), r.Lease)
+	before, err := s.leaseStatus(aside(ctx), r.Lease, true)
 	if errors.Is(err, kverr.ErrPermissionDenied) { // a revocation needs only the right to write them
 		before = &kvv1.LeaseStatus{KeyCount: Uncounted}
 	} else if err != nil {
@@ -79,9 +79,9 @@ func (s server) revoke(ctx context.Context, r *kvv1.RevokeLeaseRequest) (*kvv1.R
 	return &kvv1.RevokeLeaseResponse{Header: s.header(ctx, resp.Header), Deleted: before.KeyCount}, nil
 }
 
-// leaseStatus returns a lease with all its keys.
-func (s server) leaseStatus(ctx context.Context, id uint64) (*kvv1.LeaseStatus, error) {
-	resp, err := call(ctx, s, s.lease().LeaseTimeToLive, &pb.LeaseTimeToLiveRequest{ID: int64(id), Keys: true})
+// leaseStatus returns a lease. With its keys, that needs the right to read them.
+func (s server) leaseStatus(ctx context.Context, id uint64, keys bool) (*kvv1.LeaseStatus, error) {
+	resp, err := call(ctx, s, s.lease().LeaseTimeToLive, &pb.LeaseTimeToLiveRequest{ID: int64(id), Keys: keys})
 	if err != nil {
 		return nil, translate(err)
 	} else if resp.GrantedTTL == 0 {
@@ -93,7 +93,10 @@ func (s server) leaseStatus(ctx context.Context, id uint64) (*kvv1.LeaseStatus, 
 
 func (s server) leases(ctx context.Context, r *kvv1.ListLeasesRequest) (*kvv1.ListLeasesResponse, error) {
 	if r.Lease != 0 {
-		one, err := s.leaseStatus(ctx, r.Lease)
+		one, err := s.leaseStatus(ctx, r.Lease, !r.NoKeys)
+		if err == nil && r.Consistency == kvv1.Consistency_CONSISTENCY_STALE { // as a member of kv answers
+			one.RemainingMs = one.TtlMs
+		}
 		return &kvv1.ListLeasesResponse{Header: s.header(ctx, nil), Leases: []*kvv1.LeaseStatus{one}}, err
 	}
 	listing, ok := ctx.Value(listingKey{}).(*leaseListing)
@@ -161,7 +164,7 @@ func (s server) lookUp(ctx context.Context, ids []uint64) ([]*kvv1.LeaseStatus, 
 	calls.SetLimit(leaseCalls)
 	for i, id := range ids {
 		calls.Go(func() (err error) {
-			if found[i], err = s.leaseStatus(ctx, id); err == nil {
+			if found[i], err = s.leaseStatus(ctx, id, true); err == nil {
 				found[i].Keys = nil
 			} else if errors.Is(err, kverr.ErrLeaseNotFound) {
 				return nil

@@ -54,7 +54,7 @@ type KVClient interface {
 	// History streams the versions of a key that are kept, newest first.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HistoryResponse], error)
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
-	// then.
+	// then. The key has no lease afterwards. To keep its lease, read the old version and put it.
 	Revert(ctx context.Context, in *RevertRequest, opts ...grpc.CallOption) (*RevertResponse, error)
 	// Compact drops the history before a revision.
 	Compact(ctx context.Context, in *CompactRequest, opts ...grpc.CallOption) (*CompactResponse, error)
@@ -227,7 +227,7 @@ type KVServer interface {
 	// History streams the versions of a key that are kept, newest first.
 	History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
-	// then.
+	// then. The key has no lease afterwards. To keep its lease, read the old version and put it.
 	Revert(context.Context, *RevertRequest) (*RevertResponse, error)
 	// Compact drops the history before a revision.
 	Compact(context.Context, *CompactRequest) (*CompactResponse, error)

@@ -11,9 +11,12 @@ import (
 	"strings"
 	"unicode"
 
+	"kv/client"
 	"kv/client/backup"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/data/keyfile"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/internal/session/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -24,13 +27,13 @@ var importCommand = &command.Command{
 	More: "Reads JSON, JSON Lines, YAML, TOML, CSV, .env, .properties, and the output of `list -o json`, `consul\n" +
 		"kv export` and `etcdctl get -w json`. PREFIX is put before each key, and nested names are joined with\n" +
 		"/. Values are stored as they are written. CSV needs a header such as key,value, or -key-field. In a\n" +
-		"folder, each file that is not hidden is a key. Nothing is deleted, and nothing is written if the file\n" +
-		"has an error. Up to 128 changes and 4 MiB are one transaction. If FILE is -, the keys come from\n" +
-		"standard input.",
+		"folder, each file that is not hidden is a key. Nothing is written if the file has an error. Up to\n" +
+		"128 changes and 4 MiB are one transaction. If FILE is -, the keys come from standard input.\n\n" +
+		"Nothing is deleted without -prune. With it, a person is asked first, and keys with a lease are spared.",
 	Example: "import config.yaml app/ -dry-run",
 	MoreExamples: []string{
 		"import users.csv users/ -key-field id", "import application.yml prod/ -document 2", "import prices.txt -format csv -encoding windows-1252",
-		"import listed.json copy/ -drop-lease",
+		"import listed.json copy/ -drop-lease", "import config.yaml app/ -prune -y",
 	},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
@@ -40,28 +43,38 @@ var importCommand = &command.Command{
 		command.Value(f, &file.Encoding, "encoding", "`NAME` of an encoding other than UTF-8, such as windows-1252",
 			keyfile.ParseEncoding)
 		f.BoolVar(&file.DropLease, "drop-lease", false, "store keys for ever that have a lease or a TTL in the file")
-		dryRun := f.Bool("dry-run", false, "only show what would be added and changed")
+		prune := f.Bool("prune", false, "also delete the keys with PREFIX that the file lacks")
+		var flags planFlags
+		flags.define(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			file.Name, file.prefix = args[0], command.First(args[1:])
-			plan, err := file.plan(ctx, env)
+			if *prune {
+				if err := file.checkPrune(env, f); err != nil {
+					return nil, err
+				}
+			}
+			plan, err := file.plan(ctx, env, *prune)
 			if err != nil {
 				return nil, file.explain(env, f, err)
 			}
+			if *prune {
+				return flags.run(ctx, env, plan, func(r backup.Result) any { return importedOf(plan, r) })
+			}
 			check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
-			if *dryRun {
+			if flags.dryRun {
 				env.Note("%s to add, %d to change, %d unchanged, %d skipped because of a lease.",
 					print.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same, plan.Leased)
 				return additions(plan), nil
 			}
 			defer plan.Close() // an error concerns a temporary file that was deleted already
 			if plan.Leased > 0 {
-				env.Note("Skipped %s with a lease.", print.Count(plan.Leased, "key"))
+				env.Note("Skipped %s of locks and elections.", print.Count(plan.Leased, "key"))
 			}
 			r, err := apply(ctx, env, plan)
 			if plan.Put > plan.Added && r.Put > 0 && question.IsAsked(env) {
 				check.noteOverwritten(ctx, env, "")
 			}
-			return imported{plan.Added, plan.Put - plan.Added, plan.Same, plan.Leased, r.Revision, r.Leader.Name}, err
+			return importedOf(plan, r), err
 		}
 	},
 }
@@ -88,7 +101,7 @@ type importFile struct {
 }
 
 // plan compares the file with the keys of the cluster.
-func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, error) {
+func (f importFile) plan(ctx context.Context, env *command.Env, prune bool) (*backup.Plan, error) {
 	in, err := open(ctx, env, f.Name)
 	if err != nil {
 		return nil, err
@@ -108,7 +121,17 @@ func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, e
 		what, records = "folder", keyfile.ReadFolder(folder, noteOf(env))
 	}
 	defer endProgress(env)
-	plan, err := backup.NewImportPlan(ctx, backup.Of(env.Client), f.withPrefix(env, records), progress(env, "compared"))
+	store, records, compared := backup.Of(env.Client), f.withPrefix(env, records), progress(env, "compared")
+	if prune {
+		plan, err := backup.NewPrunePlan(ctx, store, records, client.Prefix(f.prefix), compared)
+		if errors.Is(err, backup.ErrNoKeys) {
+			line := paste.Line(env.LineStart, []string{"delete", f.prefix}, []string{"-prefix"})
+			err = command.Misuse("the %s has no keys, so -prune would delete all keys with the prefix", what)
+			return nil, kverr.Advise(err, "If you want that, write `"+line+"`.")
+		}
+		return plan, err
+	}
+	plan, err := backup.NewImportPlan(ctx, store, records, compared)
 	if err == nil && plan.Backup.Count == 0 {
 		env.Note("The %s has no keys.", what)
 	}
@@ -153,11 +176,11 @@ func runTogether(prefix, key string) bool {
 	return strings.TrimRightFunc(prefix, isWord) != prefix && strings.TrimLeftFunc(key, isWord) != key
 }
 
-// addition is a key that an import adds or changes.
+// addition is a key that an import adds, changes or deletes.
 type addition struct {
 	Change print.State `json:"change"`
 	Key    print.Bytes `json:"key"`
-	Value  print.Bytes `json:"value"`
+	Value  print.Bytes `json:"value" print:"null"`
 }
 
 // additions yields what the plan of an import changes, and closes it.
@@ -168,6 +191,9 @@ func additions(p *backup.Plan) iter.Seq2[addition, error] {
 			next := addition{print.State{Word: "change", Mood: print.Warning}, print.Bytes(d.Key), d.Value}
 			if d.ModRevision == 0 {
 				next.Change = print.State{Word: "add", Mood: print.Good}
+			}
+			if d.Kind == backup.Delete {
+				next.Change, next.Value = typeDelete, nil
 			}
 			if !yield(next, err) {
 				return
@@ -184,12 +210,20 @@ type imported struct {
 	Skipped   uint64 `json:"skipped"` // keys with a lease
 	Revision  uint64 `json:"revision"`
 	Leader    string `json:"leader"`
+	Deleted   uint64 `json:"deleted"`
+}
+
+func importedOf(p *backup.Plan, r backup.Result) imported {
+	return imported{p.Added, p.Put - p.Added, p.Same, p.Leased, r.Revision, r.Leader.Name, r.Delete}
 }
 
 // Text implements print.Texter.
 func (i imported) Text() string {
-	return written{Revision: i.Revision, Leader: i.Leader}.text(
-		fmt.Sprintf("OK  %s added  %d changed  %d unchanged", print.Count(i.Added, "key"), i.Changed, i.Unchanged))
+	text := fmt.Sprintf("OK  %s added  %d changed  %d unchanged", print.Count(i.Added, "key"), i.Changed, i.Unchanged)
+	if i.Deleted > 0 {
+		text += fmt.Sprintf("  %d deleted", i.Deleted)
+	}
+	return written{Revision: i.Revision, Leader: i.Leader}.text(text)
 }
 
 // Plain implements print.Plainer.

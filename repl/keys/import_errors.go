@@ -26,7 +26,17 @@ func (f importFile) explain(env *command.Env, given *flag.FlagSet, err error) er
 	return refusal(err, lines)
 }
 
-// flagsWith returns the flags of the import, with choice in place of the flag that has its name.
+// checkPrune refuses a prefix below which -prune would delete more than the user means.
+func (f importFile) checkPrune(env *command.Env, given *flag.FlagSet) error {
+	line := func(prefix string) string { return fileLine(env, "import", f.Name, prefix, f.flagsWith(given, nil)) }
+	if f.prefix == "" {
+		err := command.Misuse("-prune needs a PREFIX, or it would delete all other keys of the cluster")
+		return kverr.Advise(err, "For the keys below app/, write `"+line("app/")+"`.")
+	}
+	return checkFolder(f.prefix, line)
+}
+
+// flagsWith returns the flags of the import, with choice, if there is one, in place of the flag that has its name.
 func (f importFile) flagsWith(given *flag.FlagSet, choice []string) (flags []string) {
 	values := map[string]string{
 		"format": string(f.Format), "encoding": f.Encoding, "key-field": f.KeyField, "document": fmt.Sprint(f.Document),
@@ -34,7 +44,7 @@ func (f importFile) flagsWith(given *flag.FlagSet, choice []string) (flags []str
 	given.Visit(func(one *flag.Flag) {
 		name := "-" + one.Name
 		switch {
-		case name == choice[0]:
+		case len(choice) > 0 && name == choice[0]:
 		case values[one.Name] != "":
 			flags = append(flags, name, values[one.Name])
 		case slices.Contains([]string{"-dry-run", "-drop-lease", "-prune", "-y"}, name) && one.Value.String() == "true":
@@ -52,7 +62,7 @@ func fileLine(env *command.Env, verb, name, prefix string, flags []string) strin
 	}
 	if name == "-" { // paste.Line would put "--" before it
 		rest := strings.TrimPrefix(paste.Line(env.LineStart, words[2:], flags), env.LineStart)
-		return env.LineStart + verb + " - " + rest
+		return strings.TrimSpace(env.LineStart + verb + " - " + rest)
 	}
 	return paste.Line(env.LineStart, words, flags)
 }

@@ -7,7 +7,8 @@ import (
 )
 
 // WithEtcd lets the client use an etcd cluster, 3.4 to 3.7, if that is what answers at its addresses. There it logs in
-// as user, unless that is "". On a kv cluster the option has no effect, and costs no request.
+// as user, unless that is "". A kv cluster knows its users by their certificates, so there the client uses neither
+// the name nor the password, and makes no further request.
 //
 // etcd has no request IDs, so a write is never sent again once it may have been executed. A call without a
 // counterpart fails with ErrUnsupported. Figures that etcd does not report are 0. docs/use/etcd.md has the details.

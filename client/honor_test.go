@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
@@ -39,24 +40,40 @@ type optionCall[O any] struct {
 	refuses string
 }
 
-// declared returns the names of the package's functions that return an option of a type, and of those that take such
-// options.
-func declared(optionType string) (options, calls []string) {
-	for _, name := range mustGet(filepath.Glob("*.go")) {
-		if strings.HasSuffix(name, "_test.go") {
+// signatures yields the names and types of the exported functions and methods of the packages client and concurrency.
+func signatures(yield func(name, signature string) bool) {
+	for _, file := range append(mustGet(filepath.Glob("*.go")), mustGet(filepath.Glob("concurrency/*.go"))...) {
+		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
-		for _, decl := range mustGet(parser.ParseFile(token.NewFileSet(), name, nil, 0)).Decls {
-			f, ok := decl.(*ast.FuncDecl)
-			if !ok || !f.Name.IsExported() {
-				continue
+		for _, decl := range mustGet(parser.ParseFile(token.NewFileSet(), file, nil, 0)).Decls {
+			if f, ok := decl.(*ast.FuncDecl); ok && f.Name.IsExported() {
+				if !yield(f.Name.Name, strings.ReplaceAll(types.ExprString(f.Type), "client.", "")) {
+					return
+				}
 			}
-			switch signature := types.ExprString(f.Type); {
-			case strings.HasSuffix(signature, ") "+optionType):
-				options = append(options, f.Name.Name)
-			case strings.Contains(signature, "..."+optionType+")"):
-				calls = append(calls, f.Name.Name)
-			}
+		}
+	}
+}
+
+func TestEachTypeOfOptionIsTried(t *testing.T) {
+	tried := []string{"Option", "WriteOption", "ReadOption", "WatchOption", "SessionOption"}
+	for name, signature := range signatures {
+		result := signature[strings.LastIndex(signature, " ")+1:]
+		if strings.HasSuffix(result, "Option") && !slices.Contains(tried, result) {
+			t.Errorf("no test tries %s with each call that takes a %s", name, result)
+		}
+	}
+}
+
+// declared returns the names of the functions that return an option of a type, and of those that take such options.
+func declared(optionType string) (options, calls []string) {
+	for name, signature := range signatures {
+		switch {
+		case strings.HasSuffix(signature, ") "+optionType):
+			options = append(options, name)
+		case strings.Contains(signature, "..."+optionType+")"):
+			calls = append(calls, name)
 		}
 	}
 	slices.Sort(options)
@@ -290,6 +307,22 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 	})
 }
 
+func TestEachSessionOptionIsHonoredOrRefused(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		type option = concurrency.SessionOption
+		lease := mustGet(w.other.Grant(t.Context(), time.Hour)).ID
+		tryEachOption(w, "SessionOption", map[string]option{
+			"WithExistingLease": concurrency.WithExistingLease(lease),
+		}, map[string]optionCall[option]{
+			"NewSession": {do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				s := mustGet(concurrency.NewSession(t.Context(), c, time.Hour, opts...))
+				return s.Lease() == lease, s.Close(t.Context())
+			}},
+		})
+	})
+}
+
 // flagWriter notes that something was written.
 type flagWriter struct{ atomic.Bool }
 
@@ -343,8 +376,9 @@ func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 		}
 		secret := pki.Token{Kind: pki.User, CA: strings.Repeat("0", 32), Secret: strings.Repeat("A", 26)}.Text()
 		tryEachOption(w, "Option", map[string]option{
-			"WithTimeout": client.WithTimeout(time.Second), "WithConnectTimeout": client.WithConnectTimeout(time.Second),
-			"WithUnaryCalls": client.WithUnaryCalls(), "WithEtcd": client.WithEtcd("", ""),
+			"WithTimeout":        client.WithTimeout(time.Second),
+			"WithConnectTimeout": client.WithConnectTimeout(time.Second),
+			"WithUnaryCalls":     client.WithUnaryCalls(), "WithEtcd": client.WithEtcd("", ""),
 			"WithTLS":         client.WithTLS(new(tls.Config)),
 			"WithCredentials": client.WithCredentials(filepath.Join(t.TempDir(), "missing.pem")),
 			"WithLogger": client.WithLogger(slog.New(

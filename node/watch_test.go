@@ -116,7 +116,7 @@ func TestWatches(t *testing.T) {
 		}
 		put(ctx, t, n, "a", "2")
 		put(ctx, t, n, "b", "3")
-		if _, err := api(t, n).Delete(ctx, &kvv1.DeleteRequest{Range: &kvv1.Range{}}); err != nil {
+		if _, err := api(t, n).Delete(ctx, &kvv1.DeleteRequest{Range: &kvv1.Range{From: []byte{0}}}); err != nil {
 			t.Fatal(err)
 		}
 		put(ctx, t, n, "a", "5")

@@ -39,7 +39,8 @@ func TestSessionWithExistingLease(t *testing.T) {
 	if err := after.Unlock(ctx); err != nil {
 		t.Error(err)
 	}
-	if _, err := concurrency.NewSession(ctx, c, time.Minute, concurrency.WithExistingLease(1<<40)); !errors.Is(err, client.ErrLeaseNotFound) {
+	_, err := concurrency.NewSession(ctx, c, time.Minute, concurrency.WithExistingLease(1<<40))
+	if !errors.Is(err, client.ErrLeaseNotFound) {
 		t.Errorf("a lease that does not exist: %v", err)
 	}
 }

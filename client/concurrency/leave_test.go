@@ -451,7 +451,8 @@ func TestTooManyWatches(t *testing.T) {
 // turn. other holds the lock at first.
 func bytesOfWaiters(ctx context.Context, c, other *client.Client, l *link, waiters int) int64 {
 	name := fmt.Sprint("waiters", waiters)
-	own, others := mustGet(concurrency.NewSession(ctx, c, time.Hour)), mustGet(concurrency.NewSession(ctx, other, time.Hour))
+	own := mustGet(concurrency.NewSession(ctx, c, time.Hour))
+	others := mustGet(concurrency.NewSession(ctx, other, time.Hour))
 	defer own.Close(ctx)
 	mustDo(concurrency.NewMutex(others, name).Lock(ctx))
 	before := l.received.Load()
@@ -490,7 +491,8 @@ func BenchmarkWaiters(b *testing.B) {
 	for api, opts := range map[string][]client.Option{"kv": nil, "etcd": likeEtcd()} {
 		b.Run(api, func(b *testing.B) {
 			l := new(link)
-			c, other := newClient(b, cluster.Addresses(), append(opts, l.option(b))...), newClient(b, cluster.Addresses())
+			c := newClient(b, cluster.Addresses(), append(opts, l.option(b))...)
+			other := newClient(b, cluster.Addresses())
 			var few, many float64
 			for b.Loop() {
 				few += float64(bytesOfWaiters(b.Context(), c, other, l, 30))

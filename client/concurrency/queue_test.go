@@ -26,10 +26,12 @@ func TestLockHasOneHolder(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		ctx, c := within(t, time.Minute), w.dial()
 		s := w.session(c)
-		holder, second, third := concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q")
+		holder := concurrency.NewMutex(s, "q")
+		second, third := concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q")
 		mustDo(holder.Lock(ctx))
 
-		heir := mustGet(concurrency.NewSession(ctx, c, 0, concurrency.WithExistingLease(mustGet(c.Grant(ctx, time.Hour)).ID)))
+		lease := mustGet(c.Grant(ctx, time.Hour)).ID
+		heir := mustGet(concurrency.NewSession(ctx, c, 0, concurrency.WithExistingLease(lease)))
 		defer heir.Close(ctx)
 		if err := concurrency.NewMutex(heir, "q").TryLock(ctx); !errors.Is(err, concurrency.ErrLocked) {
 			t.Fatalf("a session that takes over one lease must not take the lock of another: %v", err)
@@ -60,7 +62,8 @@ func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		lease := mustGet(w.other.GrantID(t.Context(), 0xab, time.Hour)).ID
 		mustGet(w.other.Put(t.Context(), "q/ab", nil, client.WithLease(lease)))
-		if err := concurrency.NewMutex(w.session(w.dial()), "q").TryLock(t.Context()); !errors.Is(err, concurrency.ErrLocked) {
+		err := concurrency.NewMutex(w.session(w.dial()), "q").TryLock(t.Context())
+		if !errors.Is(err, concurrency.ErrLocked) {
 			t.Errorf("a client of etcd holds the lock, but TryLock returns %v", err)
 		}
 	})
@@ -92,7 +95,8 @@ func TestFormerLeaderCannotProclaim(t *testing.T) {
 		ctx, election := t.Context(), concurrency.NewElection(w.session(w.dial()), "e")
 		mustDo(election.Campaign(ctx, nil))
 		mustGet(w.other.DeleteRange(ctx, client.Prefix("e/")))
-		if err := election.Proclaim(ctx, []byte("v")); !errors.Is(err, concurrency.ErrNotElected) || len(w.keys("e/")) > 0 {
+		err := election.Proclaim(ctx, []byte("v"))
+		if !errors.Is(err, concurrency.ErrNotElected) || len(w.keys("e/")) > 0 {
 			t.Errorf("Proclaim returns %v, and the keys are %v", err, w.keys("e/"))
 		}
 		if token := election.Token(); token != 0 {
@@ -289,7 +293,8 @@ func TestSessionThatCannotBeginRevokesOnlyItsOwnLease(t *testing.T) {
 		})
 		given := mustGet(c.Grant(ctx, time.Hour)).ID
 		for _, opts := range [][]concurrency.SessionOption{nil, {concurrency.WithExistingLease(given)}} {
-			if _, err := concurrency.NewSession(ctx, c, time.Hour, opts...); !errors.Is(err, client.ErrPermissionDenied) {
+			_, err := concurrency.NewSession(ctx, c, time.Hour, opts...)
+			if !errors.Is(err, client.ErrPermissionDenied) {
 				t.Fatalf("NewSession returns %v", err)
 			}
 		}

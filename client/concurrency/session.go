@@ -51,8 +51,9 @@ type SessionOption func(*sessionConfig)
 
 type sessionConfig struct{ lease client.LeaseID }
 
-// WithExistingLease takes over a lease, such as that of an earlier run of the program, with its own time to
-// live. The earlier run loses a lock or an election when this session asks for it.
+// WithExistingLease takes over a lease, such as that of an earlier run of the program, in place of granting one.
+// That lease keeps its time to live. The earlier run loses a lock or an election when this session asks for it. With 0,
+// NewSession grants a lease as usual.
 func WithExistingLease(id client.LeaseID) SessionOption {
 	return func(s *sessionConfig) { s.lease = id }
 }

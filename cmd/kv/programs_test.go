@@ -87,7 +87,8 @@ func testLock(t *testing.T, address string) {
 		defer session.Close(t.Context())
 		data := fmt.Sprintf("locks/data/%x", session.Lease())
 		must(t, errOf(c.Put(t.Context(), data, []byte("10.0.0.1"), client.WithLease(session.Lease()))))
-		if leader, err := concurrency.NewElection(session, "locks/data").Leader(t.Context()); err != concurrency.ErrNotElected {
+		leader, err := concurrency.NewElection(session, "locks/data").Leader(t.Context())
+		if err != concurrency.ErrNotElected {
 			t.Errorf("the leader is %q, %v", leader.Key, err)
 		}
 		must(t, concurrency.NewMutex(session, "locks/data").TryLock(t.Context()))

@@ -178,7 +178,13 @@ func TestGrants(t *testing.T) {
 		part(t, "ranges", func(t *testing.T) {
 			send(t, alice, nil, onRange(between("app/", "app0"))...)
 			denied(t, new(kvv1.ListRequest), new(kvv1.WatchRequest))
-			for _, r := range [][2]string{{"app/", ""}, {"app0", "app1"}, {"ap", "aq"}, {"", ""}, {"", "app0"}, {"app/k", "app0\x00"}, {"app/", "read0"}} {
+			empty := between("", "")
+			denied(t, inBranches(&kvv1.ListRequest{Range: empty}, comparing(nil, empty))...)
+			send(t, alice, kverr.ErrInvalid, inBranches(&kvv1.DeleteRequest{Range: empty})...)
+			for _, r := range [][2]string{
+				{"app/", ""}, {"app0", "app1"}, {"ap", "aq"}, {"\x00", ""}, {"", "app0"}, {"app/k", "app0\x00"},
+				{"app/", "read0"},
+			} {
 				denied(t, onRange(between(r[0], r[1]))...)
 			}
 			send(t, alice, nil, onRange(between("app/k", "app/k"))...)

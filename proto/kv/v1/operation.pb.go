@@ -1055,7 +1055,7 @@ func (x *GetResponse) GetFreshness() *Freshness {
 
 type DeleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Either a key or a range.
+	// Either a key or a range. A range without from and to fails with INVALID. All keys are from "\0".
 	Key   []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Range *Range `protobuf:"bytes,2,opt,name=range,proto3" json:"range,omitempty"`
 	// As in PutRequest. Only for a key.
@@ -1212,7 +1212,7 @@ type ListRequest struct {
 	Limit uint64 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Leave the values out.
 	KeysOnly bool `protobuf:"varint,3,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
-	// Return the number of keys and no keys. The limit does not apply.
+	// Return the number of keys in the range, and no keys. It excludes the filters.
 	CountOnly bool `protobuf:"varint,4,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
 	// List in descending order.
 	Reverse bool   `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
@@ -1439,9 +1439,9 @@ type Compare struct {
 	Key      []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Field    Compare_Field          `protobuf:"varint,2,opt,name=field,proto3,enum=kv.v1.Compare_Field" json:"field,omitempty"`
 	Relation Compare_Relation       `protobuf:"varint,3,opt,name=relation,proto3,enum=kv.v1.Compare_Relation" json:"relation,omitempty"`
-	// The operand for FIELD_VALUE.
+	// The operand for FIELD_VALUE, which is compared as bytes. Not with another field.
 	Value []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
-	// The operand for all other fields.
+	// The operand for all other fields. Not with FIELD_VALUE.
 	Number uint64 `protobuf:"varint,5,opt,name=number,proto3" json:"number,omitempty"`
 	// In place of key: the condition must hold for every key of the range. If there is none, it is
 	// checked as for a key that does not exist.

@@ -43,12 +43,11 @@ var answersAsFlags = []answerCase{
 	{stored: "-prev", script: `set w = echo -- $v; put dst $w`},
 	{stored: "-prev", script: `set w = put dst $v`},
 	{stored: "-prev", script: `every -n 1 1s put dst $v`},
-	{stored: "-prev", script: `2 put dst $v`},
 	{stored: "-prev", script: `expect put dst $v`},
 	{stored: "-prev", script: `source $sub $v`},
 	{stored: "-prev", script: `source $sub -- $v`},
 	{stored: "-prev", script: `source $sub -- $v -prev`},
-	{stored: "-", script: `source $sub $v -k`},
+	{stored: "-", script: `source $sub $v -o plain`},
 
 	{stored: "-prefix", script: `txn 'delete d $v'`},
 	{stored: "-prefix", script: `txn 'get a; DEL d $v'`},
@@ -123,7 +122,7 @@ func TestAnswerNeverBecomesCode(t *testing.T) {
 			}
 			_, c.script, _ = strings.Cut(strings.ReplaceAll(errs, "line 2: ", ""), "write\n")
 			if code, errs, dst := c.run(t, s); code != print.ExitOK || dst != c.dst {
-				t.Errorf("suggested %s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
+				t.Errorf("%s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
 			}
 		}
 	})

@@ -177,7 +177,7 @@ func TestSeparatorsBetweenLogsChangeNothing(t *testing.T) {
 			e.types("arrange -y "+logs, print.ExitUsage, "only spaces between logs", "n1=1,1,4 n2=1,1")
 		}
 		e.types("expect get mine == 1; expect faults == ''", print.ExitOK)
-		e.types("arrange -y n1=1,2; 2 nodes", print.ExitOK)
+		e.types("arrange -y n1=1,2; nodes", print.ExitOK)
 	})
 }
 

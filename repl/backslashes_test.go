@@ -70,7 +70,8 @@ func (s quotingShell) check(line, want, kept string) {
 	}
 	for i, want := range []string{kept, want} {
 		if stored, again := s.run(suggested[i]); stored != want || again != nil {
-			s.t.Errorf("%s suggests %s, which stores %q and suggests %q; want %q", line, suggested[i], stored, again, want)
+			s.t.Errorf("%s suggests %s, which stores %q and suggests %q; want %q",
+				line, suggested[i], stored, again, want)
 		}
 	}
 }

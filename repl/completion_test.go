@@ -171,7 +171,7 @@ func TestUnknownCommand(t *testing.T) {
 	}
 	check("", " ", "m", "memb", "<memb> ", "<membr>", "members", "MEMBERS ", " <gte> a", "del a", "?", "# gte",
 		"lease", "lease ", "lease gr", "<lease gr> 1s", "<lease x>", "lease grant 1s", "lease $x",
-		"lag", "keys *", "3", "3 get a", "kv", "kv ", "kv get a", "kv <gte> a", "-o json members",
+		"keys *", "kv", "kv ", "kv get a", "kv <gte> a", "-o json members",
 		"$x", "'get' a", "zz", "<zz> a", "<kill> n1", "<commit> ", "<größe> a",
 		"get a; <gte> a", "get a; memb", "<memb>; get a", "get a | gte", "<gte> 'open",
 		"put a 'b; gte", "put a {\"b; gte",
@@ -181,7 +181,7 @@ func TestUnknownCommand(t *testing.T) {
 	if code, _ := s.Run(t.Context(), "txn"); code != print.ExitOK {
 		t.Fatalf("exit code %d", code)
 	}
-	check("comm", "commit ", "if absent a", "put a 1", "unset a", "<members>")
+	check("comm", "commit ", "if absent a", "put a 1", "set a 1", "<members>")
 }
 
 func FuzzUnknownCommand(f *testing.F) {

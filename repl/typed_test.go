@@ -121,7 +121,6 @@ func TestCommandForKey(t *testing.T) {
 		{"explain get counter", true, false, "nothing was written"},
 		{"expect explain get counter succeeds", true, false, "nothing was written"},
 		{"explain 'get' counter", true, true, ""},
-		{"explain put get counter", true, true, ""},
 		{"explain get counter", false, false, "nothing was written"},
 		{"explain -- get counter", false, true, ""},
 		{"backup restore f.kv", false, false, "To run restore, write\n  restore f.kv\n"},

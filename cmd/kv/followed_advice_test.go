@@ -488,7 +488,8 @@ func TestAdvisedLineIsNotBroken(t *testing.T) {
 	t.Parallel()
 	flags := "-addr " + strings.Repeat("127.0.0.1:1,", 30) + "127.0.0.1:2"
 	for typed, want := range map[string]string{
-		"flushall FLAGS": "kv FLAGS delete '' -prefix", "set FLAGS k v EX 9": "kv put k v -ttl 9 FLAGS",
+		"flushall FLAGS":     "kv FLAGS delete '' -prefix -y",
+		"set FLAGS k v EX 9": "kv put k v -ttl 9 FLAGS",
 	} {
 		var said strings.Builder
 		s := streams{strings.NewReader(""), io.Discard, &said}

@@ -6,7 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"iter"
+	"path"
+	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"kv/client"
 	"kv/client/backup"
@@ -24,6 +28,7 @@ var copyCommand = &command.Command{
 		"A larger copy can be repeated after an interruption, since equal keys count as done.",
 	Example:      "copy config/ staging/ -prefix",
 	MoreExamples: []string{"copy greeting motto -force -dry-run"},
+	Translate:    checkSeparator,
 	New:          transferring{verb: "copy", past: "copied"}.define,
 }
 
@@ -35,6 +40,7 @@ var move = &command.Command{
 		"of another client is lost: the command fails if that leaves keys in FROM.",
 	Example:      "move user/ people/ -prefix",
 	MoreExamples: []string{"move greeting motto -force -dry-run"},
+	Translate:    checkSeparator,
 	New:          transferring{Transfer: backup.Transfer{Move: true}, verb: "move", past: "moved"}.define,
 }
 
@@ -68,7 +74,6 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	if plan.Backup.Count == 0 {
 		return nil, notFound(ctx, env, t.From, t.Prefix)
 	}
-	t.noteSeparator(env)
 	losesKeys := t.Move
 	if plan.Put > plan.Added {
 		losesKeys = t.force // otherwise the plan is refused
@@ -96,18 +101,33 @@ func notFound(ctx context.Context, env *command.Env, name string, isPrefix bool)
 	return errKeyNotFound
 }
 
-// noteSeparator remarks a / that may not mean what it does for files.
-func (t *transferring) noteSeparator(env *command.Env) {
-	switch from, to := strings.HasSuffix(t.From, "/"), strings.HasSuffix(t.To, "/"); {
-	case t.Prefix && from != to:
-		example := "x"
-		if to {
-			example = "/x"
+// checkSeparator refuses a / that does not mean what it does for files, unless -- stands before the arguments.
+func checkSeparator(f *flag.FlagSet) func(*command.Call) error {
+	return func(c *command.Call) error {
+		if len(c.Args) != 2 || slices.Contains(c.Words, "--") {
+			return nil
 		}
-		env.Note("Only one of the prefixes ends with /, so %s becomes %s.", syntax.Quote(t.From+example), syntax.Quote(t.To+example))
-	case to && !from:
-		env.Note("%s is the name of the new key, not a folder.", syntax.Quote(t.To))
+		const otherwise = ". If you mean that, write -- before FROM"
+		from, to, isPrefix := c.Args[0], c.Args[1], f.Lookup("prefix").Value.String() == "true"
+		switch {
+		case isPrefix && strings.HasSuffix(from, "/") && endsInName(to):
+			return command.Misuse("%s would become %s; write %s as TO"+otherwise,
+				syntax.Quote(from+"x"), syntax.Quote(to+"x"), paste.Word(to+"/"))
+		case isPrefix && strings.HasSuffix(to, "/") && endsInName(from):
+			return command.Misuse("%s would become %s; write %s as FROM"+otherwise,
+				syntax.Quote(from+"/x"), syntax.Quote(to+"/x"), paste.Word(from+"/"))
+		case !isPrefix && strings.HasSuffix(to, "/") && endsInName(from):
+			return command.Misuse("%s would be the new key, not its folder; write %s as TO"+otherwise,
+				syntax.Quote(to), paste.Word(to+path.Base(from)))
+		}
+		return nil
 	}
+}
+
+// endsInName reports whether a key ends with a letter or a digit, and so with no separator.
+func endsInName(key string) bool {
+	last, _ := utf8.DecodeLastRuneInString(key)
+	return unicode.IsLetter(last) || unicode.IsDigit(last)
 }
 
 // refuseOverwriting returns an error if the plan overwrites a key without -force.

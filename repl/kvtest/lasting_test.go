@@ -31,19 +31,15 @@ func TestLoadLasts(t *testing.T) {
 func TestVariablesLast(t *testing.T) {
 	t.Parallel()
 	cluster := kvtest.StartWith(t, playground.Config{Nodes: 1})
-	cluster.Run("set a old; set b old; set c old; format json")
+	cluster.Run("set a old; set b old")
 	var slow sync.WaitGroup
 	slow.Go(func() { cluster.Run("set a new; put began yes; expect get go == yes within 1m") })
-	cluster.Run("expect get began == yes within 1m; set b new; unset c")
+	cluster.Run("expect get began == yes within 1m; set b new")
 	cluster.Run("put go yes")
 	slow.Wait()
 	got := cluster.Run("echo $a $b")
 	if got != "new new" {
 		t.Errorf("after two concurrent calls, a and b are %s", got)
-	}
-	all := cluster.Run("set")
-	if strings.Contains(all, "old") {
-		t.Errorf("a variable is back after unset:\n%s", all)
 	}
 }
 

@@ -33,10 +33,6 @@ func (v *variables) lend(session *script.Session) (merge func()) {
 			if !wasLent || value != before {
 				v.values[name] = value
 			}
-			delete(lent, name)
-		}
-		for unset := range lent {
-			delete(v.values, unset)
 		}
 	}
 }

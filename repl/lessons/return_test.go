@@ -380,17 +380,16 @@ expect put a 1 -nonsense fails
 expect put fails with usage
 `
 
-// TestSlips: a file of any name is a lesson, and its author is warned of each slip, also by a script. No lesson of the
-// program has one.
+// TestSlips: a file of any name is a lesson, and its author is warned of each slip. As a script, it fails at
+// the misspelled command. No lesson of the program has a slip.
 func TestSlips(t *testing.T) {
 	file := lessonFile(t, "week.txt", withSlips)
 	asPerson(t, func(s *student) {
 		s.types("learn " + file)
 		s.saw("week.txt:2: warning: .*`#: nodes`", "week.txt:3: warning: .*`#: fields`",
 			"week.txt:8: warning: this is no choice", "week.txt:11: warning: .*-nonsense")
-		s.types("source " + file)
-		s.saw("week.txt:11: warning: the command fails only because")
-		if n := strings.Count(s.printed.String(), "warning"); n != 5 {
+		s.types("expect source " + file + " fails with usage")
+		if n := strings.Count(s.printed.String(), "warning"); n != 4 {
 			s.t.Errorf("%d warnings:\n%s", n, &s.printed)
 		}
 		for _, l := range all() {

@@ -23,11 +23,7 @@ func (s *Session) checkLogsAfter(st syntax.Statement, later []syntax.Statement) 
 	if unknown != nil || !takesLogs(found) {
 		return nil
 	}
-	next := withoutKV(later[0]).Words
-	if _, notCount := command.Uint[uint64](next[0].Text); notCount == nil && len(next) > 1 {
-		next = next[1:] // a count may stand before a command
-	}
-	_, _, unknown = s.find(next)
+	_, _, unknown = s.find(withoutKV(later[0]).Words)
 	if unknown == nil {
 		return nil
 	}

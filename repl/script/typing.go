@@ -82,9 +82,7 @@ func (s *Session) Unknown(st syntax.Statement, unfinished bool) (from, to int) {
 // unknownName returns the words that stand in the place of a command's name and are none, or nil.
 func (s *Session) unknownName(words []syntax.Word, unfinished bool) []syntax.Word {
 	first, texts, table := words[0], syntax.Texts(words), s.offered()
-	_, notCount := command.Uint[uint64](first.Text)
-	mayPrecede := strings.HasPrefix(first.Text, "-") || notCount == nil // a command may follow a flag or a count
-	if first.Literal || mayPrecede {
+	if first.Literal || strings.HasPrefix(first.Text, "-") { // a command may follow a flag
 		return nil
 	}
 	found, _, err := table.Find(texts)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/client/backup"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/data/keyfile"
@@ -15,6 +16,10 @@ import (
 
 // explain turns an error that the user can resolve into a refusal, which shows the lines that do so.
 func (f importFile) explain(env *command.Env, given *flag.FlagSet, err error) error {
+	old, found := errors.AsType[*backup.OldElementsError](err)
+	if found {
+		return askToDelete(env, old)
+	}
 	needs, found := errors.AsType[*keyfile.FlagError](err)
 	if !found {
 		return err
@@ -34,6 +39,18 @@ func (f importFile) checkPrune(env *command.Env, given *flag.FlagSet) error {
 		return kverr.Advise(err, "For the keys below app/, write `"+line("app/")+"`.")
 	}
 	return checkFolder(f.prefix, line)
+}
+
+func askToDelete(env *command.Env, old *backup.OldElementsError) error {
+	var lines []string
+	for _, key := range old.Keys {
+		lines = append(lines, paste.Line(env.LineStart, []string{"delete", key}, nil))
+	}
+	if old.More {
+		lines = append(lines, "# There are more. The next import shows them.")
+	}
+	return refusal(errors.New("the cluster has list elements that the file lacks, so the import would mix "+
+		"the old lists with the new ones. Delete these elements first:"), lines)
 }
 
 // flagsWith returns the flags of the import, with choice, if there is one, in place of the flag that has its name.

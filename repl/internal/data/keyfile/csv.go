@@ -286,6 +286,8 @@ func (h *header) row(s *source, line int, cells []string) error {
 		return errorAt(line, "the key is empty")
 	case isHeaderRow(key, value):
 		return errSecondHeader(line)
+	case strings.TrimSpace(key) != key && !(h.escaped && key[0] == '\''):
+		return errPaddedKey(line, key)
 	case h.escaped:
 		var badKey, badValue error
 		key, badKey = unescape(key)
@@ -299,6 +301,10 @@ func (h *header) row(s *source, line int, cells []string) error {
 
 func (h *header) errLongRow(line int) error {
 	return errorAt(line, "the row has more cells than the header; put a value with %q in quotes", h.separator)
+}
+
+func errPaddedKey(line int, key string) error {
+	return errorAt(line, "the key %.100q has white space around it; remove that, or import the key as JSON", key)
 }
 
 func errSecondHeader(line int) error {

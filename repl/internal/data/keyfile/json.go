@@ -103,6 +103,9 @@ func (j *jsonReader) nested(path string, depth int) error {
 	if err := checkParent(j.line(), depth+1, len(path)); err != nil {
 		return err
 	}
+	if isList {
+		defer j.enterList(path)()
+	}
 	for ; j.more(); n++ {
 		name := strconv.Itoa(n)
 		if !isList {

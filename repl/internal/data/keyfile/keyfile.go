@@ -80,6 +80,7 @@ type source struct {
 	head    []byte // its first bytes, at most headBytes
 	guessed bool   // only the content tells the format
 	hasMark bool   // the text so far has a byte order mark within a line
+	list    string // the key of the outermost list that is being read, if any
 	// emit takes a key. Its error ends the reading.
 	emit func(line int, key string, value []byte) error
 	// note takes a remark about what is left out, or may be meant otherwise.
@@ -119,7 +120,7 @@ func collect(note func(text string), read func(s *source) error) Records {
 			if s.hasMark && strings.Contains(key, textfile.ByteOrderMark) {
 				return errMark(line)
 			}
-			if !yield(backup.Record{Key: key, Value: value, Line: line, OnRepeat: s.onRepeat}, nil) {
+			if !yield(backup.Record{Key: key, Value: value, Line: line, List: s.list, OnRepeat: s.onRepeat}, nil) {
 				return errStopped
 			}
 			return nil
@@ -288,6 +289,13 @@ func refuseBinary(r backup.Record) string {
 
 func errorAt(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, args...))
+}
+
+// enterList is called at the beginning of a list whose keys begin with path. Call leave at its end.
+func (s *source) enterList(path string) (leave func()) {
+	outer := s.list
+	s.list = cmp.Or(outer, strings.TrimSuffix(path, "/"))
+	return func() { s.list = outer }
 }
 
 // checkParent returns an error if an object or a list is nested too deeply. Its keys begin with a path of pathBytes.

@@ -111,6 +111,8 @@ func (h *header) object(s *source, line int, cells []string) error {
 		return errorAt(line, "the cell in column %q is empty, so it cannot be a key", h.titles[h.key])
 	case slices.Equal(cells[:len(h.titles)], h.titles):
 		return errSecondHeader(line)
+	case strings.TrimSpace(cells[h.key]) != cells[h.key]:
+		return errPaddedKey(line, cells[h.key])
 	}
 	var object []byte
 	for i, title := range h.titles {

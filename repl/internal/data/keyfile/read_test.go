@@ -374,6 +374,9 @@ func TestYAMLErrorsHaveLines(t *testing.T) {
 
 func TestCSVCells(t *testing.T) {
 	t.Parallel()
+	const padded = `error: line 2: the key "a   " has white space around it…`
+	check(t, keyfile.CSV, map[string]string{"key , value\na   , 1": padded, "key,value (escaped)\n'a ,1": "a =1"})
+	checkAs(t, keyfile.Options{KeyField: "id"}, map[string]string{"id  , n\na   , 1": padded})
 	commas := strings.Repeat(",", 100_000)
 	check(t, keyfile.CSV, map[string]string{
 		"key,value\na,\"1\n2\"\n" + commas + "\n":         "error: line 4: the row has more than 100000 cells",

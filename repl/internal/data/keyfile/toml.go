@@ -28,6 +28,7 @@ const (
 // tomlName is a table or a value.
 type tomlName struct {
 	kind        tomlKind
+	isList      bool
 	parent      *tomlName
 	name        string
 	pathBytes   int // of the names above the keys below it
@@ -64,7 +65,7 @@ func readTOML(s *source) error {
 		return t.explain(&parser, err)
 	}
 	for _, table := range t.tables {
-		if err := t.emitIfEmpty(table, false); err != nil {
+		if err := t.emitIfEmpty(table); err != nil {
 			return err
 		}
 	}
@@ -153,7 +154,7 @@ func (t *tomlReader) header(root *tomlName, n *unstable.Node) (*tomlName, error)
 	case err != nil:
 		return nil, err
 	case n.Kind == unstable.ArrayTable && (table.kind == tomlNew || table.kind == tomlArray):
-		table.kind = tomlArray
+		table.kind, table.isList = tomlArray, true
 		if table, err = t.child(table, strconv.Itoa(len(table.names))); err != nil {
 			return nil, err
 		}
@@ -177,9 +178,9 @@ func (t *tomlReader) keyValue(table *tomlName, n *unstable.Node) error {
 
 // value reads a value with the elements that it has. A scalar other than a string is the text of the file.
 func (t *tomlReader) value(name *tomlName, n *unstable.Node) (err error) {
-	name.kind = tomlComplete
+	name.kind, name.isList = tomlComplete, n.Kind == unstable.Array
 	if n.Kind != unstable.Array && n.Kind != unstable.InlineTable {
-		return t.emit(name.line, name.key(), bytes.Clone(n.Data))
+		return t.emitAs(name, bytes.Clone(n.Data))
 	}
 	for elements := n.Children(); elements.Next(); {
 		if n.Kind == unstable.InlineTable {
@@ -191,7 +192,7 @@ func (t *tomlReader) value(name *tomlName, n *unstable.Node) (err error) {
 			return err
 		}
 	}
-	err = t.emitIfEmpty(name, n.Kind == unstable.Array)
+	err = t.emitIfEmpty(name)
 	name.names = nil // nothing can be added
 	return err
 }
@@ -205,9 +206,19 @@ func (t *tomlReader) element(array *tomlName, n *unstable.Node) error {
 	return t.value(name, n)
 }
 
-func (t *tomlReader) emitIfEmpty(name *tomlName, isList bool) error {
+func (t *tomlReader) emitIfEmpty(name *tomlName) error {
 	if len(name.names) > 0 {
 		return nil
 	}
-	return t.emit(name.line, name.key(), emptyText(isList))
+	return t.emitAs(name, emptyText(name.isList))
+}
+
+func (t *tomlReader) emitAs(name *tomlName, value []byte) error {
+	t.list = ""
+	for n := name; n != nil; n = n.parent {
+		if n.isList {
+			t.list = n.key()
+		}
+	}
+	return t.emit(name.line, name.key(), value)
 }

@@ -191,6 +191,9 @@ func (y *yamlReader) nested(n *yaml.Node, at place) error {
 	if err != nil {
 		return err
 	}
+	if n.Kind == yaml.SequenceNode {
+		defer y.enterList(at.path)()
+	}
 	if len(pairs) == 0 && at.depth > 0 {
 		return y.emit(n.Line, strings.TrimSuffix(at.path, "/"), emptyText(n.Kind == yaml.SequenceNode))
 	}

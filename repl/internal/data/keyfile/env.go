@@ -90,7 +90,12 @@ func (e *envReader) nextLine() (err error) {
 	return err
 }
 
-var comment = regexp.MustCompile(`[ \t]#`)
+// withoutComment returns a value that is not in quotes up to its comment.
+func withoutComment(value string) string {
+	value, _, _ = strings.Cut(value, " #")
+	value, _, _ = strings.Cut(value, "\t#")
+	return value
+}
 
 // checkRest returns an error if another line may hide in the rest of the current one, which is not in quotes.
 func (e *envReader) checkRest() error {
@@ -112,7 +117,7 @@ func (e *envReader) value() (value []byte, err error) {
 			return nil, errorAt(e.line, "backquotes are quotes for Node.js, and a command for a shell; "+
 				"put the value in single or double quotes")
 		}
-		return []byte(strings.Trim(comment.Split(e.rest, 2)[0], " \t\r\n")), e.checkRest()
+		return []byte(strings.Trim(withoutComment(e.rest), " \t\r\n")), e.checkRest()
 	}
 	for e.rest = text; err == nil; {
 		switch {

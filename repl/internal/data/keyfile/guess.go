@@ -31,7 +31,7 @@ func rivalsOfEnv(name, value string) []Format {
 		return nil
 	case tomlValue.MatchString(text), isQuoted && isDotted:
 		return []Format{TOML, Properties}
-	case !isQuoted && (hasBackslash || comment.MatchString(value)):
+	case !isQuoted && (hasBackslash || withoutComment(value) != value):
 		return []Format{Properties}
 	}
 	return nil

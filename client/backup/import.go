@@ -16,6 +16,8 @@ type Record struct {
 	Value []byte
 	// Line is its place in the file, for errors; 0 in a Copy.
 	Line int
+	// List is the key of the outermost list that the record is a part of, such as hosts for hosts/0/port; "" for none.
+	List string
 	// OnRepeat is nil unless the last value of a key counts in the record's file, as in .properties. It is then told of
 	// each line that replaces an earlier one. All records of a file must have the same function.
 	OnRepeat func(key string, earlier, later int)
@@ -26,8 +28,8 @@ type Record struct {
 const fewKeys = 1024
 
 // NewImportPlan is NewPlan for records in any order. The plan deletes nothing. It reads all records before it asks
-// the cluster, and keeps their values. Errors: those of records and client.List, and one that names the lines of a
-// key that is empty, or occurs twice without Record.OnRepeat.
+// the cluster, and keeps their values. Errors: those of records and client.List, *OldElementsError, and one that names
+// the lines of a key that is empty, or occurs twice without Record.OnRepeat.
 func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, error], progress func(keys uint64)) (*Plan, error) {
 	return newImportPlan(ctx, st, records, nil, progress)
 }
@@ -53,6 +55,7 @@ func newImportPlan(
 	defer sorted.spool.close() // an error concerns a temporary file that was deleted already
 	p := &Plan{isImport: true, txnBytes: mostTxnBytes, spool: new(spool)}
 	keys := &p.Backup.Keys
+	var lists listCheck
 	var onRepeat func(key string, earlier, later int)
 	for r, err := range records {
 		switch {
@@ -74,23 +77,27 @@ func newImportPlan(
 		p.Backup.Count++
 		onRepeat = r.OnRepeat
 		sorted.add(entry{key: r.Key, value: r.Value, number: uint64(r.Line)})
+		if pruned == nil {
+			lists.add(r, &sorted, keys)
+		}
 	}
 	if pruned != nil && p.Backup.Count == 0 {
 		return nil, ErrNoKeys
 	}
 	p.Keys = *cmp.Or(pruned, keys)
-	entries := sorted.all()
+	entries := lists.takeLists(sorted.all())
 	if onRepeat != nil {
 		p.Backup.Count -= reportRepeats(entries, onRepeat)
 		entries = lastOfEach(entries)
 	}
 	wanted := unique(entries)
-	found, err := p.present(ctx, newPatient(st), wanted, pruned != nil)
+	found, err := p.present(ctx, newPatient(st), wanted, &lists, pruned != nil)
 	if err != nil {
 		return nil, err
 	}
 	err = p.addAll(func(yield func(change, error) bool) {
-		for c, err := range compare(wanted, found) {
+		for c, err := range compare(wanted, lists.watch(found)) {
+			lists.check(c)
 			if ctx.Err() != nil {
 				err = notDone(ctx.Err())
 			}
@@ -101,6 +108,10 @@ func newImportPlan(
 	}, progress)
 	if err != nil {
 		return nil, err
+	}
+	if len(lists.old.Keys) > 0 {
+		_ = p.Close() // an error concerns a temporary file that was deleted already
+		return nil, &lists.old
 	}
 	if isEtcd(ctx, st) {
 		p.txnBytes = mostEtcdBytes
@@ -163,7 +174,7 @@ func unique(sorted iter.Seq2[entry, error]) iter.Seq2[Key, error] {
 // present returns keys of the cluster in order: all in the range of the plan or, unless all is set, at least the wanted
 // ones that exist. It sets p.Present.
 func (p *Plan) present(
-	ctx context.Context, st *patient, wanted iter.Seq2[Key, error], all bool,
+	ctx context.Context, st *patient, wanted iter.Seq2[Key, error], lists *listCheck, all bool,
 ) (found iter.Seq2[client.KeyValue, error], err error) {
 	if all || p.Backup.Count > fewKeys {
 		p.Present, found, err = st.scan(ctx, p.Keys, Read{}, false)
@@ -175,6 +186,10 @@ func (p *Plan) present(
 			return nil, err
 		}
 		keys = append(keys, kv.Key)
+	}
+	keys, err = lists.addElements(ctx, st, keys)
+	if err != nil {
+		return nil, err
 	}
 	return func(yield func(client.KeyValue, error) bool) {
 		more := true

@@ -9,9 +9,10 @@ import (
 // lineEnds turns the ends of lines into LF.
 type lineEnds struct {
 	transform.NopResetter
-	known  bool // the first line has ended
-	cr     bool // with a CR alone
-	quoted bool // the first line has a quotation mark
+	known   bool // the first line has ended
+	cr      bool // with a CR alone
+	doubled bool // with CR CR LF, which is a CRLF that was converted once more
+	quoted  bool // the first line has a quotation mark
 }
 
 // Transform implements transform.Transformer.
@@ -29,10 +30,13 @@ func (l *lineEnds) Transform(dst, src []byte, atEOF bool) (written, read int, er
 			return written, read, nil
 		case written == len(dst):
 			return written, read, transform.ErrShortDst
-		case len(rest) == 1 && !atEOF:
+		case !atEOF && (string(rest) == "\r" || string(rest) == "\r\r"):
 			return written, read, transform.ErrShortSrc
-		case len(rest) > 1 && rest[1] == '\n':
+		case bytes.HasPrefix(rest, []byte("\r\n")):
 			read++
+			continue
+		case (!l.known || l.doubled) && bytes.HasPrefix(rest, []byte("\r\r\n")):
+			l.doubled, read = true, read+2
 			continue
 		case !l.known: // a CR after a quotation mark is taken for part of a value if the line goes on to an LF
 			l.known, l.cr = true, !l.quoted || bytes.IndexByte(rest, '\n') < 0

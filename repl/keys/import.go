@@ -163,6 +163,9 @@ func (f importFile) withPrefix(env *command.Env, records keyfile.Records) keyfil
 			if n%1000 == 0 {
 				read(n)
 			}
+			if r.List != "" {
+				r.List = f.prefix + r.List
+			}
 			if r.Key = f.prefix + r.Key; !yield(r, err) {
 				return
 			}

@@ -52,3 +52,11 @@ func TestImportLeavesNoOldElements(t *testing.T) {
 		}
 	}
 }
+
+func TestPruneDeletesOldElements(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, table, 1)
+	must(t, s, "put p/r/0 a; put p/r/1 b")
+	s.Env.In = strings.NewReader("r: [b]")
+	must(t, s, "import - p/ -prune -y; expect list p/ -count == 1")
+}

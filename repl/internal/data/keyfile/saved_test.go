@@ -38,7 +38,7 @@ func TestSavedFiles(t *testing.T) {
 	t.Parallel()
 	const keys = "a=Zürich b=2"
 	for name, parts := range samples {
-		for _, end := range []string{"\n", "\r\n", "\r"} {
+		for _, end := range []string{"\n", "\r\n", "\r", "\r\r\n"} {
 			for _, c := range []struct {
 				encoding.Encoding
 				needs string

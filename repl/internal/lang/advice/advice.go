@@ -127,7 +127,15 @@ func (l *Line) splitShared(words []string) (shared, own []string) {
 	from, to := l.findProgram(words)
 	shared, own = command.SplitFlags(f, words[:from])
 	sharedAfter, ownAfter := command.SplitFlags(f, words[to:])
-	return append(shared, sharedAfter...), slices.Concat(own, words[from:to], ownAfter)
+	shared, own = append(shared, sharedAfter...), slices.Concat(own, words[from:to], ownAfter)
+	if l.Flags == nil || l.Flags.Lookup("format") == nil {
+		return shared, own
+	}
+	// For import and export, -format is a flag of their own, and not another name of -o.
+	only := new(flag.FlagSet)
+	only.String("format", "", "")
+	format, shared := command.SplitFlags(only, shared)
+	return shared, slices.Insert(own, slices.Index(append(own, "--"), "--"), format...)
 }
 
 // findProgram returns the range of the words that are meant for -run, without the flags of kv at their end. The range

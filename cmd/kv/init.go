@@ -134,7 +134,7 @@ func logInAsAdmin(ctx context.Context, cluster *node.Initialized) (profile.Login
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	for _, l := range profile.Logins() {
-		if l.Identity().Name == firstAdmin && target.HasAddress(l, cluster.Address) {
+		if l.Identity().Name == firstAdmin && target.BeginsAt(l, cluster.Address) {
 			if accepts(ctx, cluster.Address, l.File) {
 				return l, profile.UseLogin(l)
 			}

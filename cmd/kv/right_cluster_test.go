@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -44,8 +45,10 @@ func TestOwnPlaygroundBesideASecret(t *testing.T) {
 	me := newAccount(t).with("KV_SECRET_FILE=kv.secret").with("KV_CONTEXT=prod")
 	p := startCommand(t, kvCommand(t, me, "playground", "-serve", "-nodes", "1"))
 	p.waitWritten(t, "KV_CONTEXT=")
-	served := account(append(me, strings.Fields(p.text())...))
+	served := slices.Concat(me, strings.Fields(p.text()))
 	served.kv(t, "put color blue -timeout 1m").expect(t, 0)
+	served.kv(t, "context add other 127.0.0.1:1").expect(t, 0)
+	append(served, "KV_SECRET_FILE=").kv(t, "kill n1 -context other").expect(t, 1, "not at 127.0.0.1:1")
 }
 
 func TestRestoredClusterBesideTheOriginal(t *testing.T) {

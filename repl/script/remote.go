@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"io"
+	"slices"
 	"strings"
 
 	"kv/repl/command"
@@ -34,7 +35,7 @@ func (s *Session) remote(c *call, words []string) command.Run {
 	}
 }
 
-// withoutGlobalFlags removes the flags of Session.Global, and reports whether -addr was among them.
+// withoutGlobalFlags removes the flags of Session.Global, and reports whether one of them names a cluster.
 func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bool) {
 	global := flag.NewFlagSet("", flag.ContinueOnError)
 	if s.Global != nil {
@@ -47,7 +48,7 @@ func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bo
 			own = append(own, words[i])
 			continue
 		}
-		addressed = addressed || f.Name == "addr"
+		addressed = addressed || slices.Contains([]string{"addr", "context", "credentials"}, f.Name)
 		if !command.IsSwitch(f) && !joined {
 			i++
 		}

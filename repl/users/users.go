@@ -23,8 +23,8 @@ var Commands = []*command.Command{add, set, remove, list, token, whoami}
 // noUsers is what all of them say on etcd.
 const noUsers = "use `etcdctl user` and `etcdctl role`"
 
-const aboutGrants = "-read and -write may be repeated, and '' means all keys, which needs -y or an answer. -write does\n" +
-	"not include -read. Conditions and previous values need -read."
+const aboutGrants = "-read and -write may be repeated. '' means all keys, and needs -y or an answer.\n" +
+	"-write does not include -read. Conditions and previous values need -read."
 
 func grantFlags(f *flag.FlagSet) *client.Grants {
 	g := new(client.Grants)

@@ -38,8 +38,8 @@ func IsOwnNode(address string) bool {
 	return err == nil && !isFree
 }
 
-// MarkOwnNode returns a listener for whose address IsOwnNode holds until it is closed. Without a configuration directory
-// that the user owns and can write, as under sudo or in a service, it returns l.
+// MarkOwnNode returns a listener for whose address IsOwnNode holds until it is closed. Without a configuration
+// directory that the user owns and can write, as under sudo or in a service, it returns l.
 func MarkOwnNode(l net.Listener) net.Listener {
 	file, err := nodeFile(l.Addr().String())
 	if err != nil || !isOwnPath(file) || os.MkdirAll(filepath.Dir(file), 0o700) != nil {

@@ -2,6 +2,7 @@ package target
 
 import (
 	"net"
+	"slices"
 	"strings"
 
 	"kv/proto/dial"
@@ -25,4 +26,25 @@ func Addresses(lists ...string) []string {
 func IsLoopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// overlap reports whether two lists have an address in common. localhost is 127.0.0.1 and ::1, but 127.0.0.2 may have
+// another cluster.
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(x string) bool {
+		return slices.ContainsFunc(b, func(y string) bool { return normal(x) == normal(y) })
+	})
+}
+
+func normal(address string) string {
+	host, port, _ := net.SplitHostPort(address)
+	if host == "127.0.0.1" || host == "::1" {
+		return "localhost:" + port
+	}
+	return strings.ToLower(address)
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
 }

@@ -229,6 +229,7 @@ func TestChoose(t *testing.T) {
 		"-addr=down:1 -addr=down:2":                 "refused",
 		"-addr=down:1,down:2 -addr=down:2":          "down:2 nobody",
 		"-addr=127.0.0.1:1 -addr=:1":                "localhost:1 nobody",
+		"-addr=127.0.0.1:1 -addr=127.0.0.2:1":       "refused",
 		"-context=cflag -addr=cflag:2":              "cflag:2 cflag.pem",
 		"KV_CONTEXT=cvar KV_ADDR=cvar:2":            "cvar:2 cvar.pem",
 		"KV_CONTEXT=cvar KV_ADDR=a:1 -addr=b:1":     "b:1 nobody",
@@ -264,6 +265,7 @@ func TestChoose(t *testing.T) {
 		login + "stranger=localhost:8080 current=local":                "refused",
 		login + "stranger=localhost:8080 -addr=http://localhost:8080":  "localhost:8080 nobody",
 		login + "stranger=localhost:1 -addr=:1":                        "localhost:1 nobody",
+		login + "stranger=localhost:8080 -addr=8080,a:1":               "refused",
 		login + "own=localhost:8080":                                   "localhost:8080 nobody",
 		login + "own=localhost:1 stranger=localhost:8080 -addr=8080,1": "localhost:1 nobody",
 		"KV_SECRET_FILE=s stranger=localhost:8080":                     "refused",
@@ -273,7 +275,7 @@ func TestChoose(t *testing.T) {
 		"login=a:1/ca stranger=a:1 -addr=http://a:1":                   "a:1 login-a:1",
 
 		// A restored cluster has the CA of the original one.
-		"login=localhost:1/ca " + login + "secured=localhost:8080/ca -addr=:8080": "localhost:8080 login-localhost:8080",
+		"login=localhost:1/ca login=localhost:2/ca secured=localhost:2/ca -addr=:2": "localhost:2 login-localhost:2",
 	} {
 		if got := outcome(t, strings.Fields(sources)...); got != want {
 			t.Errorf("%s: %s, want %s", sources, got, want)

@@ -37,7 +37,8 @@ func (s sources) atLatestLogin(c Cluster) (Cluster, error) {
 	return s.expectSecured(c, &latest, slices.Values([]answer{first}))
 }
 
-// atAddresses chooses for addresses that the user has named, or for the default address.
+// atAddresses chooses for addresses that the user has named, or for the default address. With http:// or https://, the
+// user has said what to expect on loopback.
 func (s sources) atAddresses(c Cluster) (Cluster, error) {
 	remote := slices.DeleteFunc(slices.Clone(c.Addresses), IsLoopback)
 	if login := s.loginAt(remote); login != nil { // never without TLS, or an attacker could pose as an open cluster
@@ -45,7 +46,7 @@ func (s sources) atAddresses(c Cluster) (Cluster, error) {
 		return c, nil
 	}
 	login, hasScheme := s.loginAt(c.Addresses), strings.Contains(c.Target.Addr, "://")
-	if len(remote) == 0 && !hasScheme && (login != nil || s.secret != "") {
+	if !hasScheme && (login != nil || (s.secret != "" && len(remote) == 0)) {
 		return s.expectSecured(c, login, s.ask(c.Addresses, true))
 	}
 	var first answer

@@ -4,11 +4,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"net"
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -92,20 +90,6 @@ func scriptAddresses() []string {
 		return nil
 	}
 	return Addresses(parent().Get("script"))
-}
-
-// overlap reports whether two lists have an address in common. All names of loopback count as one.
-func overlap(a, b []string) bool {
-	return slices.ContainsFunc(a, func(x string) bool {
-		return slices.ContainsFunc(b, func(y string) bool {
-			return strings.EqualFold(x, y) || IsLoopback(x) && IsLoopback(y) && portOf(x) == portOf(y)
-		})
-	})
-}
-
-func portOf(address string) string {
-	_, port, _ := net.SplitHostPort(address)
-	return port
 }
 
 // Variables returns the environment for a program; see script.Connection. members are the addresses that a client of the

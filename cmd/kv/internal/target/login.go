@@ -10,6 +10,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
+	"kv/repl/command"
 	"kv/repl/print"
 )
 
@@ -60,8 +61,10 @@ func answersAtAny(ctx context.Context, dialed *client.Client, clusterID string, 
 	return slices.Contains(answers, true)
 }
 
-// HasAddress reports whether a login has an address.
-func HasAddress(l profile.Login, address string) bool { return overlap(l.Addresses, []string{address}) }
+// BeginsAt reports whether an address is the first of a login. Its other addresses may lead to another cluster by now.
+func BeginsAt(l profile.Login, address string) bool {
+	return overlap([]string{command.First(l.Addresses)}, []string{address})
+}
 
 // IsDefault reports whether a command that names no cluster uses a login, at the login's cluster.
 func IsDefault(ctx context.Context, l profile.Login) bool {

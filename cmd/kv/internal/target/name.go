@@ -56,6 +56,9 @@ func (t Target) noticeOf(c Cluster) string {
 func (c Cluster) AsContext() profile.Context {
 	saved := profile.Context{Addresses: c.Addresses, Credentials: absolute(c.Credentials), User: c.access["ETCDCTL_USER"]}
 	saved.Secret = absolute(c.secret)
+	if !c.IsSecured() && strings.Contains(c.Target.Addr, "http://") { // see atAddresses
+		saved.Addresses = Split(c.Target.Addr)
+	}
 	if c.secure {
 		saved.TLSFiles = profile.TLSFiles{
 			CA: c.access["ETCDCTL_CACERT"], Cert: c.access["ETCDCTL_CERT"], Key: c.access["ETCDCTL_KEY"], ServerName: c.Target.tls.ServerName,

@@ -66,6 +66,10 @@ func adviseOnRevert(ctx context.Context, env *command.Env, key string, revision 
 	if errors.Is(err, client.ErrLeaseNotFound) {
 		return refuseEndedLease(ctx, env, key, revision, err)
 	}
+	if errors.Is(err, client.ErrInvalid) && revision != 0 { // the key of a lock
+		refusal := command.Misuse("%s", kverr.From(err).Text)
+		return kverr.Advise(refusal, "A program that has lost its lock must take it again, as with `lock`.")
+	}
 	if !errors.Is(err, client.ErrCompacted) || !question.IsAsked(env) {
 		return err
 	}

@@ -87,6 +87,35 @@ func TestRevertOutlastsCompactionsAndKeepsLease(t *testing.T) {
 	})
 }
 
+func TestRevertKeepsExpiryAndLocks(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, c := t.Context(), w.dial()
+		lease := mustGet(c.Grant(ctx, time.Hour)).ID
+		old := mustGet(c.Put(ctx, "token", []byte("old"), client.WithLease(lease))).Revision
+		for _, now := range []client.LeaseID{lease, 0} {
+			mustGet(c.Put(ctx, "token", []byte("new"), client.WithLease(now)))
+			if r, err := c.Revert(ctx, "token", old); err != nil || string(r.KV.Value) != "old" || r.KV.Lease != lease {
+				t.Errorf("over a key with lease %d: %+v, %v", now, r.KV, err)
+			}
+		}
+		lock := fmt.Sprintf("job/%d-1", lease)
+		held := mustGet(c.Put(ctx, lock, nil, client.WithLease(lease))).Revision
+		if _, err := c.Revert(ctx, lock, old); !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("a lock that is held: %v", err)
+		}
+		mustGet(c.Delete(ctx, lock))
+		if _, err := c.Revert(ctx, lock, held); !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("a lock that was released: %v", err)
+		}
+		mustGet(c.Revoke(ctx, lease))
+		_, err := c.Revert(ctx, "token", old)
+		if !errors.Is(err, client.ErrLeaseNotFound) || mustGet(c.Get(ctx, "token")).KV != nil {
+			t.Errorf("after the end of the lease: %v", err)
+		}
+	})
+}
+
 // repeat calls step until the test ends.
 func repeat(t *testing.T, step func(context.Context)) {
 	var running sync.WaitGroup

@@ -18,6 +18,8 @@ var otherOnEtcd = []struct {
 	{regexp.MustCompile(`  APPLIED(.*\nn1  .*)  \d+(\n|  key not found)`), "$1$2"},
 	// A read without values may not tell the leases.
 	{regexp.MustCompile(`("value":null,"revision":\d+,"version":\d+),"lease":null`), "$1"},
+	// The lease of a put with a TTL outlives its key.
+	{regexp.MustCompile(` It cannot bring back 1 expiring key\.`), ""},
 	// The first notice may come before etcd has replayed the history.
 	{regexp.MustCompile(`(?m)^progress\t\d+$`), "progress"},
 	{regexp.MustCompile(`then: operation \d: an earlier operation writes the same key`), "the transaction writes a key twice"},

@@ -48,9 +48,9 @@ type Summary struct {
 	Count uint64
 	// Leased is the number of keys that had a lease, and Locks how many of them belonged to locks and elections.
 	Leased, Locks uint64
-	// LeftOut is how many of the keys with a lease are not in it. A full backup has all. Any other lacks the keys of locks,
-	// and those whose expiry was not known, as when their lease ended after Options.Revision. A Copy and a backup by a
-	// release before 0.11.0 lack them all.
+	// LeftOut is how many of the keys with a lease are not in it. A full backup has all. Any other lacks the keys of
+	// locks, and those whose expiry was not known, as when their lease ended after Options.Revision. A Copy and a
+	// backup by a release before 0.11.0 lack them all.
 	LeftOut uint64
 	// Users and Leases are their numbers in a full backup.
 	Users, Leases uint64

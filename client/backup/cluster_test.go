@@ -93,7 +93,8 @@ func TestRestoreIntoNewCluster(t *testing.T) {
 		}
 		var file bytes.Buffer
 		s, err := backup.Write(t.Context(), backup.Of(old), &file, backup.Options{})
-		if err != nil || s.Count != 1011 || s.Leased != 1 || s.Cluster == "" || s.Revision == 0 || time.Since(s.Time) > time.Minute {
+		if err != nil || s.Count != 1011 || s.Leased != 1 || s.Cluster == "" || s.Revision == 0 ||
+			time.Since(s.Time) > time.Minute {
 			t.Errorf("%+v, %v", s, err)
 		}
 		_, fresh := cluster(t)

@@ -20,8 +20,8 @@ const (
 	Put
 	// Delete: the backup does not have the key, or the key has expired since.
 	Delete
-	// Leased: the key in the store is not changed, because it belongs to a lock or an election, or because it has a lease
-	// and would be deleted.
+	// Leased: the key in the store is not changed, because it belongs to a lock or an election, or because it has a
+	// lease and would be deleted.
 	Leased
 	// Expired: the key has expired since the backup, and the store does not have it.
 	Expired

@@ -6,7 +6,8 @@ import (
 )
 
 // Copy is the keys without a lease, for a file of another format, which cannot hold an expiry. Such a file has no
-// checksum, so its writer must have all keys before it writes the first. A Copy is for one goroutine. Close it at the end.
+// checksum, so its writer must have all keys before it writes the first. A Copy is for one goroutine. Close it at the
+// end.
 type Copy struct {
 	Summary
 	spool spool

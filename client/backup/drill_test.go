@@ -20,8 +20,8 @@ import (
 	"kv/node/testsched"
 )
 
-// Two services share three secured nodes. One is damaged, and its own user restores it from the backup of all keys, while
-// the other service writes. The backup is made by a user who may only read, and so owns no lease.
+// Two services share three secured nodes. One is damaged, and its own user restores it from the backup of all keys,
+// while the other service writes. The backup is made by a user who may only read, and so owns no lease.
 func TestDrill(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -69,11 +69,13 @@ func TestDrill(t *testing.T) {
 			put(t, shop, "shop/junk", "bad", 0)
 
 			stop := keepWriting(t, billing, want)
-			p := must(backup.NewRangePlan(ctx, backup.Of(shop), must(backup.NewReader(bytes.NewReader(file))), client.Prefix("shop/"), nil))
+			reader := must(backup.NewReader(bytes.NewReader(file)))
+			p := must(backup.NewRangePlan(ctx, backup.Of(shop), reader, client.Prefix("shop/"), nil))
 			r := must(p.Apply(ctx, backup.Of(shop), nil))
 			must(0, p.Close())
 			stop()
-			if r.Put != 202 || r.Delete != 1 || r.NotAdvanced != nil || p.Expired != 1 || p.Leased != 2 || p.Backup.Locks != 2 {
+			if r.Put != 202 || r.Delete != 1 || r.NotAdvanced != nil ||
+				p.Expired != 1 || p.Leased != 2 || p.Backup.Locks != 2 {
 				t.Errorf("%+v; %d expired, %d skipped, %d locks", r, p.Expired, p.Leased, p.Backup.Locks)
 			}
 			got := expiring(t, admin)
@@ -83,7 +85,8 @@ func TestDrill(t *testing.T) {
 			if !maps.Equal(got, want) {
 				t.Errorf("%q\ninstead of\n%q", got, want)
 			}
-			if !must(shop.Txn(ctx, client.Txn{If: []client.Compare{locks["held"].Held(), locks["later"].Held()}})).Succeeded {
+			held := []client.Compare{locks["held"].Held(), locks["later"].Held()}
+			if !must(shop.Txn(ctx, client.Txn{If: held})).Succeeded {
 				t.Error("a holder has lost its lock")
 			}
 			next := concurrency.NewMutex(session, "shop/lock/released")

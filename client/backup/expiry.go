@@ -82,8 +82,8 @@ func newExpiries(ctx context.Context, st Store, o Options) *expiries {
 	return e
 }
 
-// list learns all leases of the caller, which for an admin are all. That takes one request for a thousand leases, except
-// on etcd.
+// list learns all leases of the caller, which for an admin are all. That takes one request for a thousand leases,
+// except on etcd.
 func (e *expiries) list(ctx context.Context) error {
 	if e.listed || e.local || e.client.IsEtcd(ctx) {
 		return nil

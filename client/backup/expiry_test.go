@@ -195,7 +195,7 @@ func TestBackupOfKeyThatIsPutAgain(t *testing.T) {
 	})
 }
 
-// A backup with many leases needs few requests for them.
+// A backup with many leases lists them, after it has asked for the first ones singly.
 func TestBackupOfManyLeases(t *testing.T) {
 	t.Parallel()
 	testsched.Slow(t)
@@ -287,10 +287,12 @@ func TestTransferLeavesLocksAlone(t *testing.T) {
 		lock := concurrency.NewMutex(session, "a/job")
 		must(0, lock.Lock(ctx))
 		fill(t, c, "a/", 200, "v")
-		p := must(backup.NewTransferPlan(ctx, backup.Of(c), backup.Transfer{From: "a/", To: "b/", Prefix: true, Move: true}, nil))
+		move := backup.Transfer{From: "a/", To: "b/", Prefix: true, Move: true}
+		p := must(backup.NewTransferPlan(ctx, backup.Of(c), move, nil))
 		defer p.Close()
 		r := must(p.Apply(ctx, backup.Of(c), nil))
-		if p.Leased != 1 || r.Put != 200 || r.Changed != 0 || !must(c.Txn(ctx, client.Txn{If: []client.Compare{lock.Held()}})).Succeeded {
+		held := must(c.Txn(ctx, client.Txn{If: []client.Compare{lock.Held()}})).Succeeded
+		if p.Leased != 1 || r.Put != 200 || r.Changed != 0 || !held {
 			t.Errorf("%d skipped, %+v, and the lock has %q", p.Leased, r, valuesOf(t, c, "a/"))
 		}
 	})
@@ -303,7 +305,8 @@ func TestRangePlanNeedsCover(t *testing.T) {
 	for prefix, covered := range map[string]bool{
 		"app/db/": true, "app/db/x/": true, "app/db/\xff": true, "app/": false, "app/db": false, "b/": false, "": false,
 	} {
-		p, err := backup.NewRangePlan(t.Context(), m, must(backup.NewReader(bytes.NewReader(file))), client.Prefix(prefix), nil)
+		reader := must(backup.NewReader(bytes.NewReader(file)))
+		p, err := backup.NewRangePlan(t.Context(), m, reader, client.Prefix(prefix), nil)
 		if errors.Is(err, backup.ErrNotCovered) == covered || (err == nil) != covered {
 			t.Errorf("%q: %v, %v", prefix, p, err)
 		}

@@ -21,7 +21,7 @@ import (
 //	{"kv_backup":3,"cluster":"playground","cluster_id":"5f…","revision":7,"time":"2026-11-30T08:15:00Z"}
 //	{"key":"color","value":"blue","create_revision":3,"mod_revision":7,"version":2}
 //	{"key":"photo","value_base64":"/9j/","create_revision":5,"mod_revision":5,"version":1}
-//	{"key":"token","value":"x","create_revision":6,"mod_revision":6,"version":1,"lease":"7","expires":"2026-11-30T09:00:00Z"}
+//	{"key":"token","value":"x",…,"version":1,"lease":"7","expires":"2026-11-30T09:00:00Z"}
 //	{"keys":3,"leased":2,"locks":1,"left_out":1}
 //	{"sha256":"9c…"}
 //

@@ -99,7 +99,8 @@ func (r *Reader) readLease(l *bodyLine) error {
 	return nil
 }
 
-// readFullKey checks what a new cluster needs of a key, which keeps its revisions and its lease there. It sets the expiry.
+// readFullKey checks what a new cluster needs of a key, which keeps its revisions and its lease there. It sets the
+// expiry.
 func (r *Reader) readFullKey(kv *Key) error {
 	if kv.CreateRevision == 0 || kv.CreateRevision > kv.ModRevision || kv.ModRevision > r.summary.Revision ||
 		kv.Version == 0 || kv.Version-1 > kv.ModRevision-kv.CreateRevision {
@@ -138,9 +139,9 @@ const (
 	partBytes    = 256 << 10
 )
 
-// Parts yields a full backup as a new cluster takes it. A key that was put with a TTL gets the time that is left, and is
-// left out if it has expired. So are the keys of locks and elections. A granted lease has its whole time to live, because
-// its owner could not renew it meanwhile.
+// Parts yields a full backup as a new cluster takes it. A key that was put with a TTL gets the time that is left, and
+// is left out if it has expired. So are the keys of locks and elections. A granted lease has its whole time to live,
+// because its owner could not renew it meanwhile.
 //
 // Parts can be used once, in place of Keys. If the backup is damaged or not full, an error that wraps ErrDamaged or
 // ErrNotFull comes last.

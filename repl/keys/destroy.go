@@ -147,8 +147,8 @@ func undo(env *command.Env, keys client.Range, revision uint64) string {
 		env.LineStart, revision, paste.Argument(keys.From)) + undoesLaterWrites(keys.From)
 }
 
-// beyondUndo says, after a space, how many keys of a revision an undo cannot bring back, because their leases have ended.
-// It is "" if there are none.
+// beyondUndo says, after a space, how many keys of a revision an undo cannot bring back, because their leases have
+// ended. It is "" if there are none.
 func beyondUndo(ctx context.Context, env *command.Env, keys client.Range, revision uint64) string {
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()

@@ -103,7 +103,8 @@ func versionAdvice(ctx context.Context, env *command.Env, key string, number uin
 	return "", false
 }
 
-// confirmPlan reports whether to apply the plan of a restore or an import. The question names the keys that it destroys.
+// confirmPlan reports whether to apply the plan of a restore or an import. The question names the keys that it
+// destroys.
 func confirmPlan(env *command.Env, p *backup.Plan) (bool, error) {
 	var deleted, overwritten lostKeys
 	if question.IsAsked(env) {

@@ -28,8 +28,8 @@ var pruneFormats = map[string]struct{ first, line, last string }{
 	"folder":     {},
 }
 
-// After `import -prune`, `export` gives the keys of the file, whatever the prefix had before. Other prefixes and the keys
-// with a lease that the file lacks stay, and a second run changes nothing.
+// After `import -prune`, `export` gives the keys of the file, whatever the prefix had before. Other prefixes and the
+// keys with a lease that the file lacks stay, and a second run changes nothing.
 func TestPruneThenExport(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()
@@ -63,7 +63,8 @@ func TestPruneThenExport(t *testing.T) {
 						value(t, s, "app/"+key)
 					}
 				}
-				if again := must(t, s, line+" -dry-run"); !strings.HasPrefix(again, "0 keys to add, 0 to change, 0 to delete") {
+				again := must(t, s, line+" -dry-run")
+				if !strings.HasPrefix(again, "0 keys to add, 0 to change, 0 to delete") {
 					t.Fatalf("%s: a second run would do this: %s", format, again)
 				}
 			}

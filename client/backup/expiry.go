@@ -28,9 +28,9 @@ func hasExpired(expires time.Time) bool {
 	return !expires.IsZero() && time.Until(expires) < shortestTTL
 }
 
-// timeLeft returns the time to live for a key that has not expired.
+// timeLeft returns the time to live for a key that has not expired. It rounds up, because an expiry is rounded down.
 func timeLeft(expires time.Time) time.Duration {
-	return max(time.Until(expires).Truncate(time.Millisecond), shortestTTL)
+	return max((time.Until(expires) + time.Millisecond - 1).Truncate(time.Millisecond), shortestTTL)
 }
 
 // isLock reports whether a key holds or waits for a lock or an election. A copy of such a key would block the next

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -18,6 +19,10 @@ import (
 func refuseEndedLease(ctx context.Context, env *command.Env, key string, revision uint64, cause error) error {
 	refusal := command.Misuse("%s, so nothing was reverted", kverr.From(cause).Text)
 	then, err := env.Client.Get(ctx, key, client.AtRevision(revision))
+	if errors.Is(err, client.ErrCompacted) { // then the version is that of the state right before the history
+		revision = kverr.From(err).Revision - 1
+		then, err = env.Client.Get(ctx, key, client.AtRevision(revision))
+	}
 	if err != nil || then.KV == nil {
 		return kverr.Advise(refusal, "`history` shows the old value, and `put` with -ttl writes it again.")
 	}

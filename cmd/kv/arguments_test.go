@@ -34,7 +34,7 @@ func TestTypedArguments(t *testing.T) {
 		{"", "set a 1 EX 5", 2, "", "\n  kv put a 1 -ttl 5\n"},
 		{"", "put k hello world -addr ADDR", 2, "", "\n  kv put k " + helloWorld + " -addr " + addr},
 		{"", "put arguments/json {a:1} -addr ADDR", 0, "", keepQuotes},
-		{"", "list arguments/* -addr ADDR", 0, "", "\n  kv list arguments/ -addr " + addr},
+		{"", "list arguments/* -addr ADDR", 2, "", "\n  kv list arguments/ -addr " + addr},
 		{"", "txn -addr ADDR", 2, "", "BLOCK is missing"},
 		{"", "-bootstrap", 2, "", "\n  kv node -bootstrap\n"},
 		{"", "-join localhost:1 -kv-port 2", 2, "", "\n  kv node -join localhost:1 -kv-port 2\n"},

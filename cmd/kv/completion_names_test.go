@@ -57,13 +57,17 @@ func randomText(random *rand.Rand, pieces []string, most int) (text string) {
 // keysFor returns the keys that begin a word with a text, and leave a quote open unless that is "".
 func (k *keyboard) keysFor(text, quote string) string {
 	keys, escaped := quote, "\"$\\`"
-	if k.shell == "fish" {
+	if k.shell == "fish" || k.shell == "kv" {
 		escaped = strings.TrimSuffix(escaped, "`")
 	}
 	for _, c := range strings.Split(text, "") {
 		// bash takes a bare @ after \( or \; for the start of a command, and does not ask kv.
 		seemsCommand := k.shell == "bash" && c == "@" && strings.TrimRight(keys, ";|&{(`") != keys
+		// kv refuses a backslash that escapes nothing.
+		isPlainInKV := !strings.Contains(` ;'"\#${[`, c) && (keys != "" || !strings.Contains("|>", c))
 		switch {
+		case k.shell == "kv" && isPlainInKV:
+			keys += c
 		case quote == "" && seemsCommand:
 			keys += `\@`
 		case unicode.IsLetter(rune(c[0])), quote == "" && keys != "" && strings.Contains("-=:@,", c):

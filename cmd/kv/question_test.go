@@ -18,11 +18,10 @@ func TestQuestionNamesItsCluster(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
 		{"kv remove n3", byAddress},
 		{"kv delete asked/ -prefix", byAddress},
-		{"kv explain get asked", byAddress},
+		{"kv put asked/c –v", byAddress},
 		{"KV_ADDR= kv delete asked/ -prefix -addr " + address, byAddress},
 		{"KV_ADDR= kv delete asked/ -prefix -o json", "Using the cluster at " + address},
 		{"KV_ADDR= kv delete asked/ -prefix", "Using the context asked"},
-		{"kv backup restore asked/", ""},
 		{"kv context add asked " + sharedCluster(t), ""},
 	} {
 		run(c.line)

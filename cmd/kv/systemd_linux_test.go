@@ -127,8 +127,8 @@ func newJournal(t *testing.T) (file *os.File, variable string) {
 
 func TestPrioritiesInTheJournal(t *testing.T) {
 	t.Parallel()
-	address, script := sharedCluster(t), filepath.Join(t.TempDir(), "typo.kv")
-	must(t, os.WriteFile(script, []byte("expect get a -no-such-flag fails\n"), 0o600))
+	address, twice := sharedCluster(t), filepath.Join(t.TempDir(), "twice.env")
+	must(t, os.WriteFile(twice, []byte("A=1\nA=2\n"), 0o600))
 	lonely := func(flags ...string) []string { // it logs a warning, and then fails with several lines
 		absent := newMember(t, "n2").address()
 		return append([]string{"node", "-join", absent, "-join-timeout=1ms"}, flags...)
@@ -142,7 +142,7 @@ func TestPrioritiesInTheJournal(t *testing.T) {
 		"json":    {lonely("-log-format=json"), `^<4>\{"time":"\S+","level":"WARN".*\n\{"time":"\S+","level":"INFO"`},
 		"usage":   {[]string{"node", "-no-such-flag"}, `^<3>error: .*\n(<3>.*\n)*$`},
 		"command": {[]string{"backup", "-verify", "none.kv", "-o", "json"}, `^<3>\{"error":.*\n$`},
-		"warning": {[]string{"repl", address, "-f", script}, `^<4>\S+:1: warning: .*\nPASS`},
+		"warning": {[]string{"import", twice, "-dry-run", "-addr", address}, `^<4>warning: .*\n[^<]`},
 		"program": { // its output is its own
 			[]string{"lock", "journal", "-addr", address, patiently, "-run", "echo error: own >&2"}, `^error: own\n$`,
 		},

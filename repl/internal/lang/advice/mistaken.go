@@ -124,7 +124,7 @@ func (l *Line) withoutStars() (line string, ok bool) {
 var unquotedJSON = regexp.MustCompile(`^\[?\{\w+:[^"]*\}\]?$`)
 
 // doubtArguments is checkLoss for the arguments of kv. Another shell has removed their quotes, so they may well be
-// meant as they are. Therefore kv only asks a person who has typed them, or adds its doubt to the error so far.
+// meant as they are. Therefore kv asks a person who has typed them, and otherwise only remarks.
 func (l *Line) doubtArguments(err error) error {
 	doubt := ""
 	for _, w := range l.Words[:min(len(l.Words), mostWords)] {
@@ -132,8 +132,9 @@ func (l *Line) doubtArguments(err error) error {
 			doubt = cmp.Or(doubt, syntax.FindLookalike(w.Text))
 		}
 	}
-	if err == nil && l.Command.Writes && len(l.Args) == 2 && unquotedJSON.MatchString(l.Args[1]) {
-		doubt = `The value looks like JSON whose quotes your shell has removed. To keep them, write '{"a": 1}'`
+	lacksQuotes := err == nil && l.Command.Writes && len(l.Args) == 2 && unquotedJSON.MatchString(l.Args[1])
+	if lacksQuotes {
+		doubt = `The value looks like JSON whose quotes your shell has removed. To keep them, use single quotes`
 		if runtime.GOOS == "windows" { // where cmd.exe and the versions of PowerShell each have their own rules
 			doubt = "The value looks like JSON whose quotes your shell has removed. To keep them, use -file FILE"
 		}
@@ -144,7 +145,7 @@ func (l *Line) doubtArguments(err error) error {
 		if !l.Env.Confirm(doubt + ". Continue?") {
 			return errors.New("nothing was done")
 		}
-	case l.Err.Terminal:
+	case lacksQuotes || l.Err.Terminal:
 		l.say(doubt + ".")
 	}
 	return err

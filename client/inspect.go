@@ -50,7 +50,7 @@ func (c *Client) Settings(ctx context.Context, member string) (*kvv1.SettingsRes
 }
 
 // CheckPeers returns what a member finds at the addresses of its -peers, which may take a second. The result is nil
-// for a member without -peers, and before kv 0.5.0. Errors: those of Status.
+// for a member without -peers. Errors: those of Status.
 func (c *Client) CheckPeers(ctx context.Context, member string) (*kvv1.PeerCheck, error) {
 	req := &kvv1.StatusRequest{CheckPeers: true}
 	resp, err := inspect[kvv1.StatusResponse](ctx, c, member, kvv1.Cluster_Status_FullMethodName, req)

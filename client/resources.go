@@ -6,7 +6,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// Resources is what a member can run out of. A limit of 0 is not known; members before kv 0.3.0 report none.
+// Resources is what a member can run out of. A limit of 0 is not known.
 type Resources struct {
 	// DiskFreeBytes is the free space for the data directory, and DiskNeededBytes how much of it the log and the next
 	// snapshots may take.

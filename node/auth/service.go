@@ -32,6 +32,8 @@ const (
 type Service struct {
 	Guard   *Guard
 	Machine *fsm.Machine
+	// Self is this member as it runs, which may differ from its row in the member table.
+	Self *kvv1.Member
 	// Write replicates a command. Its errors are those of package kverr.
 	Write func(context.Context, *kvv1.Command) error
 	// Join adds a node as a learner. It calls admit after all other checks have passed, and while the membership
@@ -172,6 +174,11 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 	}
 	s.Guard.audit(ctx, "action", "join", "member", row.GetName(), "address", row.GetRaftAddress(), "fingerprint", row.GetIncarnation())
 	resp := &kvv1.EnrollResponse{Header: s.Header(), Members: s.Machine.Members()}
+	for _, m := range resp.Members {
+		if m.GetName() == s.Self.GetName() { // right after an upgrade, the leader's row names its old release
+			m.Version = s.Self.GetVersion()
+		}
+	}
 	_, resp.ClusterName = s.Machine.Cluster()
 	if ca := k.ca.Load(); ca != nil {
 		resp.Ca = ca.Encode()

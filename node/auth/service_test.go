@@ -35,6 +35,7 @@ func newService(t *testing.T) *Service {
 	return &Service{
 		Guard:   NewGuard(Config{Keyring: k, CatchUp: func(context.Context) error { return nil }}),
 		Machine: m.Machine,
+		Self:    &kvv1.Member{Name: "n1", Incarnation: "i", Version: "0.11.0"},
 		Write:   func(_ context.Context, c *kvv1.Command) error { return m.Try(c).Err },
 		Header:  func() *kvv1.Header { return nil },
 	}
@@ -81,6 +82,30 @@ func TestTokenAdmitsOneOfTwoCallersThatOverlap(t *testing.T) {
 	_, err = s.Enroll(ctx, &kvv1.EnrollRequest{Secret: contestedToken(t, s, ""), Csr: csr, Member: n2})
 	if !errors.Is(err, fsm.ErrTokenUsed) {
 		t.Errorf("the second node with a token must be refused, but the error is %v", err)
+	}
+}
+
+// After all members were stopped for an upgrade, a node may join before the leader has updated its own row. That node
+// would refuse a leader of 0.4.0.
+func TestEnrollNamesTheReleaseThatTheLeaderRuns(t *testing.T) {
+	ctx, s, key := t.Context(), newService(t), pki.NewKey()
+	s.Join = func(ctx context.Context, row *kvv1.Member, _ func() error) error {
+		return s.Write(ctx, &kvv1.Command{Op: &kvv1.Command_SetMember{SetMember: &kvv1.SetMemberCommand{Member: row}}})
+	}
+	rowErr := s.Join(ctx, &kvv1.Member{Name: "n1", Incarnation: "i", Version: "0.4.0"}, nil)
+	created, err := s.CreateToken(ctx, new(kvv1.CreateTokenRequest))
+	token, invalid := pki.ParseToken(created.GetToken(), pki.Member)
+	csr, csrErr := pki.NewCSR(key)
+	if err := cmp.Or(rowErr, err, invalid, csrErr); err != nil {
+		t.Fatal(err)
+	}
+	n2 := &kvv1.Member{Name: "n2", Incarnation: pki.Fingerprint(key.Public()), Version: "0.10.7"}
+	resp, err := s.Enroll(ctx, &kvv1.EnrollRequest{Secret: token.Secret, Csr: csr, Member: n2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if rows := resp.GetMembers(); len(rows) != 2 || !proto.Equal(rows[0], s.Self) || !proto.Equal(rows[1], n2) {
+		t.Errorf("got the members %v, want %v and %v", rows, s.Self, n2)
 	}
 }
 

@@ -249,7 +249,7 @@ func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
 		return Cluster{}, conn.Explain(err)
 	}
 	// A node without a certificate may not ask for the status, so it learns the leader's release only from this answer.
-	leader := named(resp.GetMembers(), resp.GetHeader().GetLeader().GetName())
+	leader := named(resp.GetMembers(), resp.GetHeader().GetMember())
 	if !leader.Supports(kvv1.OldestProtocol) {
 		return Cluster{}, kverr.OldRelease("the leader at " + leader.GetKvAddress())
 	}

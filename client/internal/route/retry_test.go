@@ -248,7 +248,7 @@ func TestWriteIsNotSentToTheNextCluster(t *testing.T) {
 func TestOnlyTheMembersOfALeaderAreSaved(t *testing.T) {
 	for _, fromLeader := range []bool{false, true} {
 		saved := false
-		r := New(Config{LearnedAt: func(*kvv1.MembersResponse, []string) { saved = true }})
+		r := New(Config{Learned: func(*kvv1.MembersResponse, []string) { saved = true }})
 		r.Learn(&kvv1.MembersResponse{FromLeader: fromLeader})
 		r.Close()
 		if saved != fromLeader {

@@ -128,7 +128,8 @@ func (e *envReader) value() (value []byte, err error) {
 		case isBlankOrComment(e.rest):
 			return value, e.checkRest()
 		default:
-			err = errorAt(e.line, "%.40q follows the closing quote; put the whole value in quotes", strings.TrimSpace(e.rest))
+			err = errorAt(e.line, "%.40q follows the closing quote; put the whole value in quotes",
+				strings.TrimSpace(e.rest))
 		}
 	}
 	return nil, err

@@ -170,7 +170,7 @@ func TestLimitsAndPagesOnEtcd(t *testing.T) {
 		on(t, address, "put big -file "+write(t, "big", strings.Repeat("x", size))).expect(t, 1, "too large", "Nothing was changed", "--max-request-bytes")
 	}
 	on(t, address, "txn '"+strings.Repeat("get a;", 129)+"'").expect(t, 1, "too many", "--max-txn-ops")
-	on(t, address, "txn 'if value a >= 1; get a'").expect(t, 1, "no counterpart")
+	on(t, address, "txn 'if value a >= x; get a'").expect(t, 1, "no counterpart")
 	on(t, address, "put a 1 -ttl 60500ms").expect(t, 0, "The lease lasts 1m")
 	on(t, address, "put gone 1; delete gone; history gone | cut -f 1").expect(t, 0, "delete\nput\n")
 

@@ -21,7 +21,8 @@ func TestContexts(t *testing.T) {
 	a.kv(t, "get context/a -context three").expect(t, 3, `there is no context "three"`)
 	a.kv(t, "context add no/name "+address).expect(t, 2, "is not a name")
 	a.kv(t, "context list -o jsonl").expect(t, 0, `{"name":"one","used":true,"addresses":["127.0.0.1:`, `"tls":false,"ca":null,`)
-	a.kv(t, "repl "+dead+" -c", "context use one; get context/a; context use "+address+"; expect get context/a == 1").expect(t, 0, "voters are up.\n1\n")
+	lines := "context use one; get context/a; context use " + address + "; expect get context/a == 1"
+	a.kv(t, "repl "+dead+" -c", lines).expect(t, 0, "voters are up.\n1\n")
 	a.kv(t, "repl -k -c", "context use three; get context/a").expect(t, 3, "1\n")
 	a.kv(t, "context remove one").expect(t, 0)
 	a.kv(t, "context show").expect(t, 2, "no context is in use")

@@ -47,8 +47,9 @@ func (l *listCheck) add(r Record, sorted *sorter, keys *client.Range) {
 	}
 	l.last = r.List
 	sorted.add(entry{key: r.List, tag: listTag})
-	elements := client.Prefix(r.List + "/")
-	keys.From, keys.To = min(keys.From, elements.From), max(keys.To, elements.To)
+	if r.List < keys.From || r.List+"0" > keys.To { // "0" follows "/"
+		keys.From, keys.To = min(keys.From, r.List+"/"), max(keys.To, r.List+"0")
+	}
 }
 
 // takeLists yields the sorted entries that are keys, and opens the lists among them.
@@ -120,7 +121,7 @@ func (l *listCheck) watch(found iter.Seq2[client.KeyValue, error]) iter.Seq2[cli
 
 // check takes the next compared key.
 func (l *listCheck) check(c change) {
-	l.open = slices.DeleteFunc(l.open, func(list string) bool { return c.Key >= list+"0" }) // "0" follows "/"
+	l.open = slices.DeleteFunc(l.open, func(list string) bool { return c.Key >= list+"0" })
 	switch {
 	case c.wanted, !slices.ContainsFunc(l.open, func(list string) bool { return isElement(l.found, list) }):
 	case len(l.old.Keys) < mostOldElements:

@@ -163,10 +163,11 @@ func (f importFile) withPrefix(env *command.Env, records keyfile.Records) keyfil
 			if n%1000 == 0 {
 				read(n)
 			}
+			r.Key = f.prefix + r.Key
 			if r.List != "" {
-				r.List = f.prefix + r.List
+				r.List = r.Key[:len(f.prefix)+len(r.List)]
 			}
-			if r.Key = f.prefix + r.Key; !yield(r, err) {
+			if !yield(r, err) {
 				return
 			}
 		}

@@ -65,7 +65,7 @@ func TestUndoLinesWork(t *testing.T) {
 		p.types("put u/a 0; backup $dir/old; export $dir/old.json", 0)
 		for _, line := range []string{
 			"delete u/ -prefix", "txn 'delete u/ -prefix'", "restore $dir/old",
-			"lease grant 1h; put u/a 1 -lease 1; put u/c 1 -lease 1; lease revoke 1",
+			"restore $dir/old u/", "import $dir/old.json u/ -prune",
 		} {
 			p.types("put u/a 1; put u/b 1; "+line, 0, "To undo")
 			p.pastes("u/a")
@@ -73,6 +73,7 @@ func TestUndoLinesWork(t *testing.T) {
 		}
 		for _, line := range []string{
 			"import $dir/old.json", "copy v/ u/ -prefix -force", "move v/ u/ -prefix -force",
+			"lease grant 1h; put u/a precious -lease 1; put u/c 1 -lease 1; lease revoke 1",
 		} {
 			p.types("put v/a 2; put u/a precious", 0)
 			p.types(line, 0)
@@ -81,6 +82,22 @@ func TestUndoLinesWork(t *testing.T) {
 				p.Errorf("after %s, the advised line shows: %s", line, p.shown)
 			}
 		}
+	})
+}
+
+func TestPruneAsks(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 1, true, func(p *typist) {
+		asked := ""
+		p.session.Env.Confirm = func(question string) bool {
+			asked = question
+			return false
+		}
+		p.types("put u/a 1; export $dir/u.json u/; put u/b 1; import $dir/u.json u/ -prune; expect get u/b == 1", 0)
+		if !strings.HasSuffix(asked, "This deletes 1 key: u/b. Import?") {
+			p.Errorf("the question is %q", asked)
+		}
+		p.types("import $dir/u.json u/ -prune -y", 0, "1 deleted")
 	})
 }
 
@@ -113,7 +130,7 @@ func TestUndoAfterAQuietNight(t *testing.T) {
 	const age = time.Minute
 	withTypist(t, 1, true, func(p *typist) {
 		p.agrees()
-		p.types("lease grant 1h; put a 1 -lease 1; put b 2 -lease 1; lease revoke 1", 0, "`revert KEY 3`")
+		p.types("put a 1; put b 2; txn 'delete a; delete b'", 0)
 		time.Sleep(3 * age)
 		p.types("revert a 3", 0)
 		time.Sleep(age / 20)

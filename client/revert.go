@@ -89,7 +89,8 @@ func (c *Client) putAgain(ctx context.Context, old KeyValue, now *KeyValue) (Rev
 	r, err := c.Txn(ctx, t)
 	switch {
 	case errors.Is(err, ErrLeaseNotFound):
-		return RevertResult{}, ErrLeaseNotFound.Withf("that version of the key had lease %d, which has ended", old.Lease)
+		const text = "that version of the key had lease %d, which has ended"
+		return RevertResult{}, ErrLeaseNotFound.Withf(text, old.Lease)
 	case err != nil:
 		return RevertResult{}, err
 	case !r.Succeeded:

@@ -38,8 +38,8 @@ type Difference struct {
 
 	// KeepsLease: the key has a lease in both the backup and the store, and keeps that of the store.
 	KeepsLease bool
-	// Expires is when the key expires according to the backup. It is zero if the key has no lease there, or has the same
-	// lease as in the store.
+	// Expires is when the key expires according to the backup. It is zero if the key has no lease there, or has the
+	// same lease as in the store.
 	Expires time.Time
 
 	hasLease bool   // in the store

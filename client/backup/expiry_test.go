@@ -130,7 +130,8 @@ func TestExpiryBetweenPlanAndApply(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx, c := t.Context(), alone(t)
-		for key, minutes := range map[string]time.Duration{"short": 1, "reissued": 1, "long": 60, "both": 60, "cfg": 0} {
+		then := map[string]time.Duration{"short": 1, "reissued": 1, "long": 60, "both": 60, "cfg": 0}
+		for key, minutes := range then {
 			put(t, c, key, "old", minutes)
 		}
 		file := saved(t, c, false)

@@ -189,7 +189,7 @@ func TestReaderErrors(t *testing.T) {
 	const a = `{"key":"a","value":""}` + "\n"
 	for text, want := range map[string]string{
 		"":                          "the file is not a kv backup",
-		`{"kv_backup":4}` + "\n":    "by a newer version of kv: it has format 4, and this version reads formats up to 3",
+		`{"kv_backup":4}` + "\n":    "it has format 4, and this version reads formats up to 3",
 		`{"kv_backup":"x"}` + "\n":  "line 1 is not a valid header",
 		`{"kv_backup":1`:            "line 1 is truncated",
 		head:                        "line 2 is missing: the file is truncated",

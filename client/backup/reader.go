@@ -46,8 +46,8 @@ type Reader struct {
 	full     *fullState // nil unless the backup is full
 	ended    bool
 	format   uint64
-	// ahead is how far the time of the backup is in the future, which shows that one of two clocks is wrong. Each expiry
-	// is that much earlier, so that no key gets more time than it had left.
+	// ahead is how far the time of the backup is in the future, which shows that one of two clocks is wrong. Each
+	// expiry is that much earlier, so that no key gets more time than it had left.
 	ahead time.Duration
 }
 

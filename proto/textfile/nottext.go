@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,18 +12,6 @@ import (
 
 // ErrNotText is wrapped by the error for a file that cannot be decoded. That error says what the file is.
 var ErrNotText = errors.New("the file is not text")
-
-// UnmarkedError is the ErrNotText of a file that seems to be in UTF-16, but has no byte order mark.
-type UnmarkedError struct {
-	// Encoding is utf-16le or utf-16be.
-	Encoding string
-}
-
-func (e UnmarkedError) Error() string {
-	return "the file has NUL bytes, like UTF-16 without a byte order mark; save it as UTF-8"
-}
-
-func (e UnmarkedError) Unwrap() error { return ErrNotText }
 
 // strict is a decoder that stops at a NUL, and at the U+FFFD that a decoder writes in place of damaged text.
 type strict struct {
@@ -46,22 +35,10 @@ func (s *strict) Transform(dst, src []byte, atEOF bool) (written, read int, err 
 	case isDamaged:
 		err = fmt.Errorf("%w: line %d has a character that is not valid in the file's encoding", ErrNotText, s.lines+1)
 	case hasNUL:
-		err = s.explainNUL()
+		const advice = "as in UTF-16 without a byte order mark; save the whole file as UTF-8"
+		err = cmp.Or(Identify(s.head), fmt.Errorf("%w: line %d has a NUL byte, %s", ErrNotText, s.lines+1, advice))
 	}
 	return len(text), read, err
-}
-
-func (s *strict) explainNUL() error {
-	known := Identify(s.head)
-	switch head := string(s.head) + "  "; {
-	case known != nil:
-		return known
-	case head[0] != 0 && head[1] == 0:
-		return UnmarkedError{"utf-16le"}
-	case head[0] == 0 && head[1] != 0:
-		return UnmarkedError{"utf-16be"}
-	}
-	return fmt.Errorf("%w: line %d has a NUL byte; save the whole file as UTF-8", ErrNotText, s.lines+1)
 }
 
 // notText has the first bytes of files that are mistaken for text.

@@ -27,7 +27,7 @@ func NewReader(r io.Reader) io.Reader { return NewReaderIn(r, encoding.Nop) }
 // NewReaderIn is NewReader for a file whose encoding the user has named. A byte order mark overrules that encoding.
 func NewReaderIn(r io.Reader, named encoding.Encoding) io.Reader {
 	decoder := &strict{Transformer: unicode.BOMOverride(named.NewDecoder())}
-	return transform.NewReader(transform.NewReader(r, decoder), transform.Chain(new(lineEnds), new(strayMarks)))
+	return transform.NewReader(transform.NewReader(r, decoder), new(lines))
 }
 
 // Decode returns the text of a whole file. Errors: ErrNotText.

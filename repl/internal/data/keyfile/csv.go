@@ -157,6 +157,7 @@ func (h *header) rows(s *source, row func(s *source, line int, cells []string) e
 	_, _ = s.in.Discard(h.offset) // they are in the buffer
 	l := s.newLines(h.line)
 	rows := h.reader(&cellCounter{in: l, separator: byte(h.separator), line: h.line})
+	remarks := remarks{separator: h.separator, padded: h.padded}
 	for first := true; ; first = false {
 		cells, err := rows.Read()
 		var wrong *csv.ParseError
@@ -164,17 +165,23 @@ func (h *header) rows(s *source, row func(s *source, line int, cells []string) e
 		case l.err != nil:
 			return l.err
 		case errors.Is(err, io.EOF):
-			return nil
+			return remarks.footer
 		case errors.As(err, &wrong):
 			return errorAt(h.line-1+wrong.StartLine, `%v; a cell with " or %q must be in quotes, with each " in it doubled`, wrong.Err, h.separator)
 		case err != nil:
 			return err
 		}
+		line, _ := rows.FieldPos(0)
+		line += h.line - 1
+		if !first && !h.isListing() {
+			err = remarks.check(line, cells, l.pending)
+		}
 		l.at(rows.InputOffset())
-		if line, _ := rows.FieldPos(0); !first && !allBlank(cells) {
-			if err := row(s, h.line-1+line, cells); err != nil {
-				return err
-			}
+		if err == nil && !first && !allBlank(cells) {
+			err = row(s, line, cells)
+		}
+		if err != nil {
+			return err
 		}
 	}
 }

@@ -33,14 +33,20 @@ func decode(file io.Reader, name string) io.Reader {
 	return textfile.NewReaderIn(file, named)
 }
 
-// askForEncoding adds -encoding to the error about UTF-16 without a byte order mark.
-func askForEncoding(err error) error {
-	unmarked, found := errors.AsType[textfile.UnmarkedError](err)
-	if !found {
+// askForEncoding adds -encoding to the error about UTF-16 without a byte order mark. signature is the first bytes of
+// the file.
+func askForEncoding(err error, signature []byte) error {
+	if !errors.Is(err, textfile.ErrNotText) || len(signature) < 2 || signature[0] >= 0xef { // as in each mark
 		return err
 	}
-	flag := "-encoding " + unmarked.Encoding
-	return askFor(fmt.Errorf("%w, or name its encoding, as in %s", unmarked, flag), flag)
+	flag := "-encoding utf-16le"
+	switch {
+	case signature[0] == 0:
+		flag = "-encoding utf-16be"
+	case signature[1] != 0: // the file does not begin with ASCII in UTF-16, so its encoding is unknown
+		return fmt.Errorf("%w, or name its encoding with -encoding", err)
+	}
+	return askFor(fmt.Errorf("%w, or name its encoding, as in %s", err, flag), flag)
 }
 
 func errNotUTF8(line int, b byte) error {

@@ -32,6 +32,7 @@ var assignment = regexp.MustCompile(`^[ \t]*(?:export[ \t]+)?([\pL\pN_./-]+)[ \t
 func readEnv(s *source) error {
 	l := s.newLines(1)
 	e := &envReader{in: bufio.NewReader(l), lines: l}
+	other := s.namedAs()
 	for {
 		e.lines.at(e.read)
 		if err := e.nextLine(); errors.Is(err, io.EOF) {
@@ -50,6 +51,9 @@ func readEnv(s *source) error {
 			return noAssignment{line, strings.TrimSpace(e.rest)}
 		}
 		e.rest = e.rest[len(match[0]):]
+		if other != nil && !plainValue.MatchString(strings.TrimSpace(e.rest)) {
+			return other.refusal()
+		}
 		if s.guessed && !strings.HasPrefix(match[0], "export ") {
 			rivals := rivalsOfEnv(match[1], e.rest)
 			if rivals != nil {

@@ -31,7 +31,8 @@ var (
 // cellsOf returns the cells of a record, escaped where that is needed.
 func cellsOf(r backup.Record) (key, value string) {
 	key, value = r.Key, string(r.Value)
-	if key == "" || strings.TrimSpace(key) != key || isHeaderRow(key, value) || needsEscape(key) {
+	isLikeComment := strings.HasPrefix(key, "#") && strings.Contains(key, " ")
+	if key == "" || isLikeComment || strings.TrimSpace(key) != key || isHeaderRow(key, value) || needsEscape(key) {
 		key = escape(key)
 	}
 	if needsEscape(value) {

@@ -14,6 +14,8 @@ import (
 var (
 	// javaEscape matches what Java writes in .properties, and hardly anyone in .env.
 	javaEscape = regexp.MustCompile(`\\([:=]|u[[:xdigit:]]{4})`)
+	// plainValue matches what is the same in .env, INI and HCL: a word, or a string without escapes and expansions.
+	plainValue = regexp.MustCompile(`^([\w.,:@/+-]*|"[^"\\$%]*")$`)
 	// tomlValue matches an array, an inline table, a string of several lines, or one with an escape that .env lacks.
 	tomlValue = regexp.MustCompile(`^(\[|\{ *[\w.-]+ *=|"""|'''|".*\\[uUbf])`)
 )

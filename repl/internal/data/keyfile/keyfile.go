@@ -105,7 +105,10 @@ func Read(r io.Reader, o Options, note func(text string)) Records {
 		if err == nil || errors.Is(err, errStopped) {
 			return err
 		}
-		return cmp.Or(s.refusal(signature), askForEncoding(err))
+		if o.Encoding == "" {
+			err = askForEncoding(err, signature)
+		}
+		return cmp.Or(s.refusal(signature), err)
 	})
 }
 
@@ -180,7 +183,7 @@ func (s *source) read(onRepeat func(key string, earlier, later int)) error {
 	if format.takesLastValue() {
 		s.onRepeat = onRepeat
 	}
-	if other := s.namedAs(); other != nil && (format == TOML || format == Env) {
+	if other := s.namedAs(); other != nil && format == TOML {
 		return other.refusal() // it looks alike, but has other rules for values and comments
 	}
 	switch {

@@ -18,9 +18,16 @@ func isLifetime(name string) bool {
 	return name == "lease" || name == "session" || expiry.MatchString(name)
 }
 
+// sessionID matches how Consul names a session. Other files have other things in a field with that name.
+var sessionID = regexp.MustCompile(`^[[:xdigit:]]{8}\b`)
+
 // checkLifetime returns an error if such a field has a value, because the imported key would be permanent.
 func (s *source) checkLifetime(line int, name, value string) error {
-	if s.DropLease || slices.Contains(noExpiry, strings.TrimSpace(value)) {
+	switch {
+	case s.DropLease, slices.Contains(noExpiry, strings.TrimSpace(value)):
+		return nil
+	case strings.EqualFold(name, "session") && !sessionID.MatchString(value):
+		s.note("Only keys and values are imported, not %q.", name)
 		return nil
 	}
 	return askFor(errorAt(line, "the key expires (%.40q is %.40q), but an import would make it permanent; "+

@@ -87,6 +87,7 @@ func readCSVObjects(s *source) error {
 		}
 		named[title] = true
 	}
+	h.findListing()
 	return h.rows(s, h.object)
 }
 

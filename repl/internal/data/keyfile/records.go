@@ -2,6 +2,7 @@ package keyfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -96,6 +97,7 @@ type record struct {
 	hasFlags   bool
 	isListed   bool     // it has a revision, as in the output of kv
 	others     []string // the first names that are not known, in quotes
+	expires    error    // of checkLifetime
 }
 
 func fromBase64(f field) ([]byte, error) {
@@ -129,7 +131,7 @@ func (j *jsonReader) record() (r record, err error) {
 	if err == nil && len(r.others) > 0 {
 		j.note("Only keys and values are imported, not %.200s in line %d.", words.List(r.others), r.line)
 	}
-	return r, err
+	return r, cmp.Or(err, r.expires)
 }
 
 // member reads a name and its value into a record.
@@ -166,7 +168,7 @@ func (j *jsonReader) member(r *record) error {
 	case name == "revision" || name == "mod_revision":
 		r.isListed = true
 	case !metadata[name] && isLifetime(name):
-		return j.checkLifetime(r.line, written, strings.Trim(string(raw), `"`))
+		r.expires = cmp.Or(r.expires, j.checkLifetime(r.line, written, strings.Trim(string(raw), `"`)))
 	case !metadata[name] && len(r.others) < mostNamed:
 		r.others = append(r.others, strconv.Quote(written))
 	}

@@ -89,6 +89,15 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
+// The first character is no ASCII, so it does not tell the order of the bytes.
+func TestUnknownEncoding(t *testing.T) {
+	t.Parallel()
+	file := encode(t, unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), "имя=1\n")
+	if got := read(keyfile.Options{Name: "a.properties"}, file); !strings.HasSuffix(got, "with -encoding") {
+		t.Error(got)
+	}
+}
+
 func TestMarkInKey(t *testing.T) {
 	t.Parallel()
 	const refused = "error: line 1: the line has an invisible byte order mark…"
@@ -127,4 +136,41 @@ func listsOf(t *testing.T, name, file string) (text string) {
 		text += r.Key + ":" + r.List + " "
 	}
 	return text
+}
+
+func TestRemarksInTable(t *testing.T) {
+	t.Parallel()
+	const comment, footer = "error: line 3: this may be a comment…", "error: line 4: this may be a footer…"
+	check(t, keyfile.CSV, map[string]string{
+		"key,value\na,1\n# exported,today":            comment,
+		"key,value\na,1\n#todo, later":                comment,
+		"key,value\na,1\n# the end":                   comment,
+		"key,value\na,1\n\nTotal,1":                   footer,
+		"key;value\na;1\n;\nExported by Kim;":         "error: line 4: this may be a title…",
+		"key,value\na,1\n\nsite name,x\nb,2":          "a=1 site name=x b=2",
+		"key,value\na,1\n\nRows:,1":                   footer,
+		"key,value\na,1\nb,2\nSaved on May 5, 2026":   footer,
+		"key,value\n#general,chat\n\n#random,\n#,1":   "#general=chat #random= #=1",
+		"key,value\n\"# of jobs\",4":                  "# of jobs=4",
+		"key,value\na,1\ntotal,2\nsite name,\" x\"":   "a=1 total=2 site name= x",
+		"key,value\nsite name,x\n\ntime zone,UTC":     "site name=x time zone=UTC",
+		"key, value\na, 1\nsite name, x\n#general, y": "a=1 site name=x #general=y",
+		"key,key_base64,value\n# a,,1":                "# a=1",
+		"key,value (escaped)\n'# a,1":                 "# a=1",
+	})
+	checkAs(t, keyfile.Options{Format: keyfile.CSV, KeyField: "id"}, map[string]string{"id,n\n7,1\n\nTotal,1": footer})
+}
+
+// Excel for the Mac ends rows with CR, and the lines within a cell with LF.
+func TestTableOfMac(t *testing.T) {
+	t.Parallel()
+	checkAs(t, keyfile.Options{}, map[string]string{"\"key\",\"value\"\r\"a\",\"x\ny\"\r\"b\",\"2\"": "a=x\ny b=2"})
+}
+
+func TestFieldsThatAreNoLease(t *testing.T) {
+	t.Parallel()
+	checkAs(t, keyfile.Options{}, map[string]string{
+		"key,value,session\na,1,morning":         `a=1 note: Only keys and values are imported, not "session".`,
+		`[{"name":"www","value":"x","ttl":300}]`: "error: line 1: the object has no key…",
+	})
 }

@@ -155,8 +155,8 @@ func (c *Client) LeaseInfo(ctx context.Context, id LeaseID) (Lease, error) {
 }
 
 // TimeToLive returns a lease without its keys. Any user may ask that of any lease. The options are Stale and At. Only a
-// leader knows the remaining time, so with Stale it is the whole time to live. On etcd, KeyCount is 0.
-// Errors: those of LeaseInfo.
+// leader knows the remaining time, so with Stale it is the whole time to live. KeyCount is 0 for another user's lease,
+// and on etcd. Errors: those of LeaseInfo.
 func (c *Client) TimeToLive(ctx context.Context, id LeaseID, opts ...ReadOption) (Lease, error) {
 	if id == 0 {
 		return Lease{}, ErrLeaseNotFound // the request would be for all leases

@@ -54,6 +54,12 @@ func TestDrill(t *testing.T) {
 		put(t, shop, "shop/long", "token", 60)
 		must(shop.Put(ctx, "shop/short", []byte("token"), client.WithTTL(2*time.Second)))
 		put(t, billing, "billing/token", "old", 60)
+		lease := must(billing.Get(ctx, "billing/token")).KV.Lease
+		for _, options := range [][]client.ReadOption{nil, {client.Stale()}} {
+			if l := must(shop.TimeToLive(ctx, lease, options...)); l.Remaining == 0 || l.KeyCount != 0 {
+				t.Errorf("another user may learn the time that is left, and nothing else: %+v", l)
+			}
+		}
 		want := expiring(t, admin)
 		files := [][]byte{saved(t, nightly, false), saved(t, admin, true)}
 

@@ -36,7 +36,9 @@ func (f importFile) checkPrune(env *command.Env, given *flag.FlagSet) error {
 	line := func(prefix string) string { return fileLine(env, "import", f.Name, prefix, f.flagsWith(given, nil)) }
 	if f.prefix == "" {
 		err := command.Misuse("-prune needs a PREFIX, or it would delete all other keys of the cluster")
-		return kverr.Advise(err, "For the keys below app/, write `"+line("app/")+"`.")
+		flags := slices.DeleteFunc(f.flagsWith(given, []string{"-dry-run"}), func(f string) bool { return f == "-y" })
+		example := fileLine(env, "import", f.Name, "app/", flags) // app/ is made up, so the line must change nothing
+		return kverr.Advise(err, "`"+example+"` shows what would change below app/.")
 	}
 	return checkFolder(f.prefix, line)
 }

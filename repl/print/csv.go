@@ -78,7 +78,10 @@ func bytesCells(data Bytes) (text, exact string) {
 
 // cell returns a field as JSON, but a string without quotes, and nothing for null.
 func (e encoder) cell(f field) (text string, err error) {
-	if f.absent {
+	switch {
+	case f.unknown:
+		return "unknown", nil
+	case f.absent:
 		return "", nil
 	}
 	encoded, err := e.append(nil, f.value)

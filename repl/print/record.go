@@ -15,11 +15,12 @@ import (
 
 // field is a part of an answer under its name in JSON and CSV.
 type field struct {
-	name   string
-	value  any
-	absent bool // it has no value; value still has its type
-	null   bool // if it is absent, JSON has null instead of leaving it out
-	rank   int  // of its column in CSV; 0 for none
+	name    string
+	value   any
+	absent  bool // it has no value; value still has its type
+	null    bool // if it is absent, JSON has null instead of leaving it out
+	rank    int  // of its column in CSV; 0 for none
+	unknown bool // see Partial
 }
 
 // noColumn is the rank of a field that CSV leaves out.
@@ -48,6 +49,7 @@ func encodesItself(v any) bool {
 }
 
 // Partial is an answer that may not know some of its fields. JSON leaves those out, because null would say "none".
+// CSV keeps their columns, and has the word "unknown" there.
 type Partial interface {
 	IsUnknown(field string) bool
 }
@@ -69,7 +71,7 @@ func fieldsOf(v any, took Duration) []field {
 		f := field{name: t.name, value: value.Interface(), null: t.null, rank: t.rank}
 		f.absent = (t.omitZero || t.null) && value.IsZero() || t.omitEmpty && isEmpty(value)
 		if f.absent && partial != nil && partial.IsUnknown(t.name) {
-			f.null = false
+			f.null, f.unknown = false, true
 		}
 		earlier := -1
 		if t.optional {

@@ -248,15 +248,16 @@ func (see onRequest) Observe(ctx context.Context, c *observe.Command) context.Co
 	return ctx
 }
 
-// A second `backup` or `export` would fail, because the first has written the file.
+// The refusal must come before the file is written, or else the suggested line would fail.
 func TestStarInPrefixOfAFile(t *testing.T) {
 	t.Parallel()
 	withTypist(t, 1, true, func(p *typist) {
 		dir, _ := p.session.Value("dir")
 		for _, name := range []string{"backup", "export"} {
-			p.types(name+" $dir/"+name+".json 'app/*'", 0, "not a wildcard", "without the *")
-			if _, err := os.Stat(filepath.Join(dir, name+".json")); err != nil || strings.Contains(p.shown, " app/") {
-				p.Errorf("%s: %v: %s", name, err, p.shown)
+			line := name + " $dir/" + name + ".json "
+			p.types(line+"'app/*'", print.ExitUsage, "not a wildcard", line+"app/")
+			if _, err := os.Stat(filepath.Join(dir, name+".json")); err == nil {
+				p.Errorf("%s has written its file: %s", name, p.shown)
 			}
 		}
 	})

@@ -200,7 +200,7 @@ func TestFlagsOfOtherCommands(t *testing.T) {
 			"status -at n1":              "write MEMBER as an argument",
 			"delete a -dry-run":          "here you can use -at, -if-rev",
 			"get a -ttl 5":               "here you can use -all",
-			"leader -stale":              "leave it out",
+			"leader -stale":              "leader has no flags",
 			"get a -timeout 9s":          "`kv repl -timeout 30s`",
 			"every 1s get a -timeout=9s": "`kv repl -timeout 30s`",
 			"lock a -timeout 9s":         "use -wait TIME",

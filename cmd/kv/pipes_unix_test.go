@@ -387,10 +387,9 @@ func TestPipeServesWholeCommand(t *testing.T) {
 	t.Parallel()
 	c := newPipeCluster(t)
 	for _, line := range []string{
-		"repl ADDR -credentials PIPE -c lock_l_-run_'sleep_1';whoami;context_add_lab;context;get_apple",
+		"repl ADDR -credentials PIPE -c lock_l_-run_'sleep_1';whoami;context;get_apple",
 		"bench ADDR -credentials PIPE -connections 3 -clients 3 -mix get -rate 20 -warmup 0s -duration 1s",
 		"backup copy.kv -addr ADDR -credentials PIPE",
-		"context add lab ADDR -credentials PIPE",
 		"get apple -addr ADDR -cacert PIPE -cert PIPE -key PIPE",
 	} {
 		t.Run(line, func(t *testing.T) {
@@ -399,7 +398,7 @@ func TestPipeServesWholeCommand(t *testing.T) {
 			kv(t, newAccount(t), c.words(line, servePipe(t, c.pem, servedOnce).path)...).expect(t, 0)
 		})
 	}
-	const switching = "repl ADDR -credentials PIPE -c connect_ADDR;get_apple" // which reads a named pipe again
+	const switching = "repl ADDR -credentials PIPE -c context_use_ADDR;get_apple" // it reads a named pipe again
 	finish(t, substitute(t, kvCommand(t, newAccount(t), c.words(switching, substituted)...), c.pem)).expect(t, 0)
 	kv(t, newAccount(t), c.words(switching, servePipe(t, c.pem, servedAlways).path)...).expect(t, 0)
 }

@@ -181,9 +181,9 @@ func TestProgramsInherit(t *testing.T) {
 	asEtcd := fmt.Sprintf("lock app/l -addr %s -cacert %s -cert %[2]s -key %[2]s -run", secured, file)
 	me.kv(t, asEtcd, "kv put app/a 1 && echo done && kv get inherit/which").expect(t, 1, "done", "app")
 
-	me.kv(t, "repl "+unsecured+" -c", "echo | kv get inherit/which").expect(t, 0, "secured\n", "not that of the script")
+	me.kv(t, "repl "+unsecured+" -c", "echo | kv get inherit/which").expect(t, 1, "but its script uses", "-addr")
 	if r := me.kv(t, "repl "+secured+" -c", "echo | kv get inherit/which"); r.err != "" {
-		t.Errorf("a warning for the same cluster: %s", r.err)
+		t.Errorf("an error for the same cluster: %s", r.err)
 	}
 
 	x := open(t, me.with("NO_COLOR=1"), "repl", unsecured)

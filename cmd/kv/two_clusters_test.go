@@ -18,7 +18,7 @@ func TestRecoveredCopyBesideTheOldCluster(t *testing.T) {
 	t.Parallel()
 	admin := newAccount(t)
 	n1, n2, copied := admin.bootstrap(t), newMember(t, "n2"), newMember(t, "n1")
-	join := strings.Replace(suggested(t, n1.text()), "-host HOST", "-host 127.0.0.1", 1)
+	join := strings.Replace(suggested(t, admin.kv(t, n1.tokenCommand(t)).out), "-host HOST", "-host 127.0.0.1", 1)
 	n2.start(t, n2.environment(), strings.Fields(join)[1:]...)
 	n2.waitWritten(t, "n2 is a member")
 	// The login learns of n2, although it does not have that address, because the same cluster answers at n1.
@@ -37,7 +37,7 @@ func TestRecoveredCopyBesideTheOldCluster(t *testing.T) {
 	copied.ready(t)
 	admin.kv(t, "put k copy -addr", copied.address()).expect(t, 0)
 	admin.kv(t, "members -addr", copied.address()).expect(t, 0, "commands without an address still go to")
-	admin.kv(t, "put k plain").expect(t, 1, "cannot reach "+n1.address())
+	admin.kv(t, "put k plain").expect(t, 1, "no member can be reached: "+n1.address())
 
 	n2.start(t, nil)
 	n2.waitWritten(t, "serves no clients")

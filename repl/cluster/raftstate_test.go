@@ -37,12 +37,12 @@ func TestSideBySide(t *testing.T) {
 	}{
 		{leader, print.Table, "nextIndex        n2=9\n", "votes"},
 		{leader, print.JSON, `"followers":[{"member":"n2","next_index":9,"match_index":7},{"member":"n3","next_index":null,`, `"votes"`},
-		{leader, print.CSV, ",error,", "voted_for"},
+		{leader, print.CSV, ",txns,", "voted_for"},
 		{leader, print.Plain, "n1\tleader\t-\t3\t0\t7\t6\t", "n2"},
 		{candidate, print.Table, "pre-votes        n2 (1 of 2 needed for term 4)\n", "nextIndex"},
 		{candidate, print.JSON, `"voted_for":null`, "next_index"},
 		{older, print.Table, "currentTerm      3\ncommitIndex      7\nlastApplied      6\n", "votedFor"},
-		{older, print.JSON, `"error":null}`, "voted_for"},
+		{older, print.JSON, `"txns":0}`, "voted_for"},
 	} {
 		got, err := print.Render(detailsOf(c.status), c.format)
 		if err != nil || !strings.Contains(got, c.has) || strings.Contains(got, c.lacks) {

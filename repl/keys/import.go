@@ -37,7 +37,7 @@ var importCommand = &command.Command{
 	},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
-		command.OneOf(f, &file.Format, "format", keyfile.ReadFormats, "`FORMAT` of the file, whatever its name: %s")
+		command.OneOf(f, &file.Format, "format", keyfile.ReadFormats, "read `FORMAT`: %s")
 		command.Value(f, &file.KeyField, "key-field", "store each row or object as JSON, under the value of its field `NAME`", parseField)
 		command.Value(f, &file.Document, "document", "read document `N` of several in YAML; the first is 1", parseDocument)
 		command.Value(f, &file.Encoding, "encoding", "`NAME` of an encoding other than UTF-8, such as windows-1252",

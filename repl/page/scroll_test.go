@@ -26,7 +26,7 @@ func TestTabScrolls(t *testing.T) {
 
 func (w window) showsVerdicts(t *testing.T) {
 	// This run prints about 40 lines of faults. It has little load, because a tab computes all nodes on one thread.
-	const chaos = "chaos -for 1s -rate 20 -keys 1 -faults delay -pace 50ms -seed 1"
+	const chaos = "chaos -for 1s -rate 20 -keys 1 -faults delay -throttle 100Mbit/s -seed 1"
 	w.enter(chaos)
 	w.ran(chaos)
 	for _, s := range []screen{{390, 664, false}, {1280, 720, false}} {

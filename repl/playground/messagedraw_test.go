@@ -50,7 +50,8 @@ func TestFieldsOfMessages(t *testing.T) {
 		deliver("n2", "n1", faultnet.Append)
 		run(fmt.Sprintf(`expect messages -o json contains '"rpc":"AppendEntries","prev_log_index":%d,"prev_log_term":2,`+
 			`"log_entries":[{"index":%d,"term":2,"summary":"put color'`, last, last+1))
-		if header, _, _ := strings.Cut(run("messages -o csv"), "\n"); header != "number,from,to,answer,kind,message,term,index,entries,age_ms,state,id,text" {
+		header, _, _ := strings.Cut(run("messages -o csv"), "\n")
+		if header != "number,from,to,answer,kind,message,term,index,entries,age_ms,state" {
 			t.Errorf("the columns are %s", header)
 		}
 		run(`expect messages matches '^\d+\tn1\tn2\t.append entry \d+.\t[^\t]+\theld$'`)

@@ -45,7 +45,7 @@ func TestValue(t *testing.T) {
 		table, plain, json string
 	}{
 		"nothing":     {nil, "", "", ""},
-		"text":        {"a\x1b[2J\tb\n", "a\\x1b[2J\tb\n\n", "a\\x1b[2J\tb\n\n", `"a\u001b[2J\tb\n"` + "\n"},
+		"text":        {"a\x1b[2J\tb\n", "a\\x1b[2J\tb\n\n", "a\\x1b[2J\tb\n\n", `{"text":"a\u001b[2J\tb\n"}` + "\n"},
 		"sentence":    {sentence{"done"}, "done\n", "plain done\n", "{}\n"},
 		"a struct":    {dash, "key    -\nnote   <&>\\x1b[2J\ncount  0\n", "-\t'<&>\\x1b[2J'\t0\t0s\n", `{"key":"-","note":"<&>\u001b[2J","count":0,"took_ms":0}` + "\n"},
 		"a list":      {[]thing{a, {}}, "KEY  COUNT  TOOK\na    1      1.5 ms\n-    0      -\n", "a\t-\t1\t1.5ms\n''\t-\t0\t0s\n", "[\n{\"key\":\"a\",\"count\":1,\"took_ms\":1.5},\n{\"key\":\"\",\"count\":0,\"took_ms\":0}\n]\n"},

@@ -108,10 +108,10 @@ func (l *Lexer) next(rest []byte) int {
 		}
 		if rest[1] != '\n' {
 			l.begin()
-			if !needsBackslash(rest[1], l.at == l.word.At) {
-				l.loseBackslash()
+			if strings.IndexByte(special+"\t\r", rest[1]) < 0 {
+				l.noteBackslash(needsBackslash(rest[1], l.at == l.word.At))
 			}
-			l.buffer = append(l.buffer, rest[1])
+			l.buffer, l.doubts.bare = append(l.buffer, rest[1]), append(l.doubts.bare, rest[1])
 		}
 		return 2
 	case '#':
@@ -136,8 +136,10 @@ func (l *Lexer) add(rest []byte, ends string) int {
 	return n
 }
 
-// loseBackslash notes that the backslash which is being read escapes nothing.
-func (l *Lexer) loseBackslash() { l.doubts.backslashes = append(l.doubts.backslashes, l.at-l.word.At) }
+// noteBackslash notes the backslash that is being read, which may be meant as text.
+func (l *Lexer) noteBackslash(isEscape bool) {
+	l.doubts.backslashes = append(l.doubts.backslashes, backslash{l.at - l.word.At, isEscape})
+}
 
 var escapes = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', '0': 0}
 
@@ -164,10 +166,7 @@ func (l *Lexer) escape(rest []byte) int {
 		if !ok {
 			c = rest[1]
 		}
-		l.doubts.isPath = l.doubts.isPath || (l.at == l.word.At+len(`"C:`) && isDrive(string(l.buffer)))
-		if !ok || l.doubts.isPath {
-			l.loseBackslash()
-		}
+		l.noteBackslash(ok)
 		l.buffer = append(l.buffer, c)
 	}
 	return 2

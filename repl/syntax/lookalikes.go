@@ -10,8 +10,7 @@ import (
 // This file knows the characters that slides, word processors and chat programs put in the place of the shell's syntax.
 
 const (
-	doubleQuotes = "“”„＂"
-	guillemets   = "«»"
+	doubleQuotes = "“”„＂«»"
 	singleQuotes = "‘‚＇" // but not ’, which is mostly an apostrophe
 	invisible    = "\u00ad\u200b\u200e\u200f\u2060\ufeff"
 )
@@ -38,9 +37,7 @@ func FindLookalike(word string) string {
 // looksLike describes a character between other parts of its word, or returns "" if it is ordinary text.
 func looksLike(before string, r rune, after string) string {
 	switch {
-	case strings.ContainsRune(doubleQuotes, r),
-		strings.ContainsRune(guillemets, r) && before == "" && after != "",
-		strings.ContainsRune(singleQuotes, r) && (before == "" || before == "{" || before == "["):
+	case strings.ContainsRune(doubleQuotes+singleQuotes, r) && mayOpenQuote(before) && (r != '»' || after != ""):
 		return "a curly quote, not a quote of the shell"
 	case isDash(r) && (before == "" || before == "-") && beginsFlag(after):
 		return "a dash, not a hyphen"
@@ -54,29 +51,38 @@ func looksLike(before string, r rune, after string) string {
 	return ""
 }
 
-func isDash(r rune) bool { return unicode.Is(unicode.Pd, r) || r == '−' }
-
-// beginsFlag reports whether a text, after any further dashes, begins with a letter of ASCII.
-func beginsFlag(text string) bool {
-	text = strings.TrimLeftFunc(text, isDash)
-	return text != "" && text[0]|0x20 >= 'a' && text[0]|0x20 <= 'z'
+// mayOpenQuote reports whether a quote after this part of a word would begin a text, as in name=“Rome”. After a letter
+// or a digit it is punctuation, as in 他说“你好” and 5”.
+func mayOpenQuote(before string) bool {
+	return before == "" || strings.IndexByte("{[=:,/", before[len(before)-1]) >= 0
 }
 
-// WithoutLookalikes returns a text in which each lookalike is replaced by what it stands for.
-func WithoutLookalikes(text string) string {
-	return strings.Map(func(r rune) rune {
+func isDash(r rune) bool { return unicode.Is(unicode.Pd, r) || r == '−' }
+
+// beginsFlag reports whether a text, after any further dashes, begins with a small letter of ASCII.
+func beginsFlag(text string) bool {
+	text = strings.TrimLeftFunc(text, isDash)
+	return text != "" && text[0] >= 'a' && text[0] <= 'z'
+}
+
+// WithoutLookalikes returns a word in which each lookalike, and each closing quote, is replaced by what it stands for.
+func WithoutLookalikes(word string) string {
+	var b strings.Builder
+	for at, r := range word {
+		_, size := utf8.DecodeRuneInString(word[at:])
+		next, _ := utf8.DecodeRuneInString(word[at+size:])
 		switch {
-		case strings.ContainsRune(doubleQuotes+guillemets, r):
-			return '"'
-		case strings.ContainsRune(singleQuotes+"’", r):
-			return '\''
+		case strings.ContainsRune(doubleQuotes, r):
+			b.WriteByte('"')
+		case strings.ContainsRune(singleQuotes+"’", r) && (mayOpenQuote(word[:at]) || !unicode.IsLetter(next)):
+			b.WriteByte('\'')
+		case looksLike(b.String(), r, word[at+size:]) == "":
+			b.WriteRune(r)
 		case isDash(r):
-			return '-'
+			b.WriteByte('-')
 		case unicode.Is(unicode.Z, r):
-			return ' '
-		case strings.ContainsRune(invisible, r):
-			return -1
+			b.WriteByte(' ')
 		}
-		return r
-	}, text)
+	}
+	return b.String()
 }

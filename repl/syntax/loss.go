@@ -31,24 +31,32 @@ const (
 
 // doubts is what a Lexer notes about the word that it reads.
 type doubts struct {
-	backslashes []int  // where those that escape nothing stand in the word as it is written
-	isPath      bool   // it begins like "C:\new", so \n is not meant as an escape
-	brackets    int    // how many are open outside quotes
-	quotes      bool   // a quote has opened between such brackets
-	bare        []byte // the word outside quotes, with an x for all that is in quotes
+	backslashes []backslash // those that may be meant as text, unlike the one in \" or \$
+	brackets    int         // how many are open outside quotes
+	quotes      bool        // a quote has opened between such brackets
+	bare        []byte      // the word outside quotes, with an x for all that is in quotes
 }
 
-// innerQuotes matches a text in double quotes that has double quotes around a word, as "{"a":1}" has.
-var innerQuotes = regexp.MustCompile(`^"[^"$\\]*[ {\[=:,]"\pL[^"$]*".*"$`)
-
-// isDrive reports whether a text is a usual drive of Windows. Other letters more often begin a text, as in "a:\tb".
-func isDrive(text string) bool {
-	return len(text) == 2 && text[1] == ':' && strings.IndexByte("CDEFGHcd", text[0]) >= 0
+// backslash is a backslash that the shell removes from a word.
+type backslash struct {
+	at       int // in the word as it is written
+	isEscape bool
 }
 
-// needsBackslash reports whether a character outside quotes may mean something without a backslash before it.
+var (
+	// innerQuotes matches a text in double quotes that has double quotes around a word, as "{"a":1}" has.
+	innerQuotes = regexp.MustCompile(`^"[^"$\\]*[ {\[=:,]"[\pL\pN][^"$]*".*"$`)
+	// indexed matches a name whose only quotes are around variables, such as user:{"$id"}:name.
+	indexed = regexp.MustCompile(`^[^"'{\[=]+([^"'=]|"\$[^"]+")*$`)
+	// windowsPath matches a path that begins with an escape, such as "C:\new". "c:\n" and "E:\tError" are texts.
+	windowsPath = regexp.MustCompile(`^"[C-Zcd]:\\[ntr][a-z]`)
+	// octal matches the escape of other languages in "\033[0m".
+	octal = regexp.MustCompile(`^\\0[0-7][0-7]`)
+)
+
+// needsBackslash reports whether a character that is not special may mean something outside quotes.
 func needsBackslash(c byte, beginsWord bool) bool {
-	return strings.IndexByte(special+"\t\r{[", c) >= 0 || (beginsWord && operator(c))
+	return c == '{' || c == '[' || (beginsWord && operator(c))
 }
 
 // addBare notes text that stands outside quotes.
@@ -70,16 +78,22 @@ func (d *doubts) loss(written string, before []Word) Loss {
 	switch {
 	case !utf8.ValidString(written):
 		return Loss{Kind: NotUTF8, Why: `the text is not UTF-8; save it as UTF-8, or write a byte as "\xNN"`}
-	case d.quotes, namesField && written[0] == '"':
+	case d.quotes && !indexed.MatchString(written), namesField && written[0] == '"':
 		return Loss{LostQuotes, "the shell would remove the quotes", written}
 	case written[0] == '"' && strings.Count(written, `"`) > 2 && innerQuotes.MatchString(written):
 		return Loss{LostQuotes, "the shell would remove the inner quotes", written[1 : len(written)-1]}
-	case d.isPath:
+	case len(d.backslashes) > 0 && windowsPath.MatchString(written):
 		return Loss{LostBackslash, "the shell would take the backslashes of a path for escapes", d.doubled(written)}
-	case len(d.backslashes) > 0:
-		after, _ := utf8.DecodeRuneInString(written[d.backslashes[0]+1:])
-		why := fmt.Sprintf(`\%c is not an escape, so the shell would remove the backslash`, after)
-		return Loss{LostBackslash, why, d.doubled(written)}
+	}
+	for _, b := range d.backslashes {
+		if !b.isEscape {
+			after, _ := utf8.DecodeRuneInString(written[b.at+1:])
+			why := fmt.Sprintf(`\%c is not an escape, so the shell would remove the backslash`, after)
+			return Loss{LostBackslash, why, d.doubled(written)}
+		}
+		if code := octal.FindString(written[b.at:]); code != "" {
+			return Loss{LostBackslash, code + ` is not an escape; the escape for a byte is \xNN`, d.doubled(written)}
+		}
 	}
 	if why := FindLookalike(string(d.bare)); why != "" {
 		return Loss{Kind: Lookalike, Why: why}
@@ -87,17 +101,17 @@ func (d *doubts) loss(written string, before []Word) Loss {
 	return Loss{}
 }
 
-// doubled returns a word with two backslashes for each that escapes nothing.
+// doubled returns a word with two backslashes for each that may be meant as text.
 func (d *doubts) doubled(written string) string {
 	var b strings.Builder
 	if strings.HasPrefix(strings.TrimPrefix(written, `"`), `\\`) { // both are meant in \\server\share
-		first := strings.IndexByte(written, '\\')
-		d.backslashes = append([]int{first, first}, d.backslashes...)
+		first := backslash{at: strings.IndexByte(written, '\\')}
+		d.backslashes = append([]backslash{first, first}, d.backslashes...)
 	}
 	end := 0
-	for _, at := range d.backslashes {
-		b.WriteString(written[end:at] + `\`)
-		end = at
+	for _, slash := range d.backslashes {
+		b.WriteString(written[end:slash.at] + `\`)
+		end = slash.at
 	}
 	return b.String() + written[end:]
 }

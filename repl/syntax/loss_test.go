@@ -27,16 +27,46 @@ func TestLoss(t *testing.T) {
 			`"a\n\t\r\0\"\\\$\x41"`, `'\d'`, `a\ b\;\#\$\'\"\\`, `\|`, `\>`, `\{"a"}`, `"a:\tb"`, `"C:\\new"`, `[1,2]`,
 			`'{"a":'$n'}'`, `{\"a\":1}`, `[ -f "$x" ]`, `[::1]:"$port"`, `"$host":8080`, `"["$x"]"`, `"$a"x"$b"`,
 			`${a}"b"`, `O’Neill`, `James’`, `Hawai‘i`, `1–2`, `–`, `−5`, `»`, `'“a”'`, `"–x"`, "'a\u00a0b'", `a="b c"`,
+			`他说“你好”`, `5”`, `—Hola`, `a["$i"]`, `user:{"$id"}:name`, `"c:\n  d: 1"`, `"E:\tError"`, `"a\01"`, `"\\033"`,
 		},
-		LostBackslash: {`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b`, `C:\me`, `"C:\new"`, `"c:\temp"`},
-		LostQuotes:    {`{"a":1}`, `["a"]`, `x={'a':1}`, `{ "a": 1 }`, `"{"a":1}"`, `"say "hi" now"`},
-		Lookalike:     {`“Rome”`, `{“a”:1}`, `‘a’`, `«a»`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b"},
-		NotUTF8:       {"Z\xfcrich", "'Z\xfcrich'"},
+		LostBackslash: {
+			`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b`, `C:\me`, `"C:\new"`, `"c:\temp"`, `"Z:\new"`,
+			`"\033[0m"`,
+		},
+		LostQuotes: {
+			`{"a":1}`, `["a"]`, `x={'a':1}`, `{ "a": 1 }`, `"{"a":1}"`, `"say "hi" now"`, `"["1","2"]"`, `["$a"]`,
+			`a["b"]`, `x=["$a"]`,
+		},
+		Lookalike: {`“Rome”`, `a=“b”`, `{“a”:1}`, `‘a’`, `«a»`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b"},
+		NotUTF8:   {"Z\xfcrich", "'Z\xfcrich'"},
 	} {
 		for _, text := range texts {
 			if got := lossOf(t, "x "+text); got != want {
 				t.Errorf("%s has the loss %d, want %d", text, got, want)
 			}
+		}
+	}
+}
+
+func TestWithoutLookalikesKeepsText(t *testing.T) {
+	t.Parallel()
+	for word, want := range map[string]string{
+		`l’été`: `l’été`, `1–2`: `1–2`, `‘it’s’`: `'it’s'`, `York”`: `York"`, `––prefix`: `--prefix`, "a\u200b": "a",
+	} {
+		if got := WithoutLookalikes(word); got != want {
+			t.Errorf("%s becomes %s, want %s", word, got, want)
+		}
+	}
+}
+
+// The format plain prints keys and values with Quote, so a needless quote or escape would change what scripts read.
+func TestQuoteAddsOnlyWhatIsNeeded(t *testing.T) {
+	t.Parallel()
+	for word, want := range map[string]string{
+		"c: 1\nd: 2": `"c: 1\nd: 2"`, "C:\new\n": `"C:\x0aew\n"`, `他说“你好”`: `他说“你好”`, `—Hola`: `—Hola`,
+	} {
+		if got := Quote(word); got != want {
+			t.Errorf("%q is written as %s, want %s", word, got, want)
 		}
 	}
 }

@@ -21,16 +21,19 @@ func Quote(word string) string {
 
 // inDoubleQuotes returns what stands for a text between double quotes.
 func inDoubleQuotes(word string) string {
-	return Escape(escapeDouble.Replace(word), func(hidden string) string {
-		switch {
-		case isDrive(word[:min(2, len(word))]): // "C:\new" looks like a path
-		case hidden == "\n":
+	text := Escape(escapeDouble.Replace(word), func(hidden string) string {
+		switch hidden {
+		case "\n":
 			return `\n`
-		case hidden == "\t":
+		case "\t":
 			return `\t`
 		}
 		return Hex(hidden)
 	})
+	if windowsPath.MatchString(`"` + text) {
+		return word[:2] + Hex(word[2:3]) + text[len(`C:\n`):]
+	}
+	return text
 }
 
 // isBare reports whether a printable word needs no quotes.

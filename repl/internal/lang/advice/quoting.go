@@ -61,43 +61,42 @@ func (l *Line) mend(st syntax.Statement, n int) (first syntax.Loss, meant, asIs 
 		return first, st.Text, st.Text
 	}
 	first = st.Words[i].Loss
-	var forMeant, forAsIs strings.Builder
-	end := 0
-	for i, w := range st.Words[:n] {
-		at := spanOf(st, i)
-		written := st.Text[at.from:at.to]
-		word := l.meantBy(w, written)
-		if first.Kind == syntax.Lookalike && !w.Quoted { // also the closing quote, which may look like an apostrophe
-			word = syntax.WithoutLookalikes(word)
+	meant = rewrite(st, n, func(w syntax.Word, written string) string {
+		switch {
+		case w.Loss.Kind == syntax.LostQuotes:
+			return l.spell(w.Loss.Meant)
+		case w.Loss.Kind == syntax.LostBackslash:
+			doubled, _ := syntax.Parse(w.Loss.Meant) // it is one word
+			return doubled[0].Words[0].Requoted()
+		case w.Loss.Kind == syntax.Lookalike, first.Kind == syntax.Lookalike && !w.Quoted: // also the closing quote
+			return syntax.WithoutLookalikes(written)
 		}
-		if w.Loss.Kind != 0 {
-			written = w.Requoted()
-		}
-		forMeant.WriteString(st.Text[end:at.from] + word)
-		forAsIs.WriteString(st.Text[end:at.from] + written)
-		end = at.to
-	}
-	meant = forMeant.String() + st.Text[end:]
+		return written
+	})
 	if first.Kind == syntax.LostQuotes && !strings.ContainsAny(first.Meant[len(first.Meant)-1:], "}]") {
 		if quoted, _, _ := syntax.QuoteJSON(st.Text); quoted != st.Text { // the JSON has several words
 			meant = quoted
 		}
 	}
-	return first, meant, forAsIs.String() + st.Text[end:]
+	asIs = rewrite(st, n, func(w syntax.Word, written string) string {
+		if w.Loss.Kind != 0 {
+			return w.Requoted()
+		}
+		return written
+	})
+	return first, meant, asIs
 }
 
-// meantBy returns a word so that it keeps its quotes and backslashes.
-func (l *Line) meantBy(w syntax.Word, written string) string {
-	switch w.Loss.Kind {
-	case syntax.LostQuotes:
-		return l.spell(w.Loss.Meant)
-	case syntax.LostBackslash:
-		doubled, _ := syntax.Parse(w.Loss.Meant) // it is one word
-		return doubled[0].Words[0].Requoted()
-	case syntax.Lookalike:
-		return syntax.WithoutLookalikes(written)
+// rewrite returns the text of a statement, in which each of the first n words is replaced.
+func rewrite(st syntax.Statement, n int, replace func(w syntax.Word, written string) string) string {
+	var b strings.Builder
+	end := 0
+	for _, w := range st.Words[:n] {
+		b.WriteString(st.Text[end:w.At])
+		end = w.At + w.Size
+		b.WriteString(replace(w, st.Text[w.At:end]))
 	}
-	return written
+	return b.String() + st.Text[end:]
 }
 
 // mendBlock is mend for the lines of a transaction, which are read a second time.

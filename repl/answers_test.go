@@ -85,6 +85,8 @@ var answersAsText = []answerCase{
 
 	{"new", `txn "put dst $v"`, "new"},
 	{"-5", `txn "put dst $v"`, "-5"},
+	{"[::1]:80", `txn "put dst $v"`, "[::1]:80"},
+	{"l’été", `txn "put dst $v"`, "l’été"},
 	{"x; y", `set r = put dst new; txn "if mod dst = $r; put dst newer"`, "newer"},
 	{"x; y", `set v 'put dst new; get dst'; txn $v`, "new"},
 	{"new", `set b "put dst $v; get dst"; txn $b`, "new"},
@@ -106,6 +108,8 @@ var answersAsCode = []answerCase{
 	{"x; exit 9", `lock j -run "echo $v"`, ""},
 	{"$(exit 9)", `watch j -count 1 "-run=echo $v"`, ""},
 	{"x; exit 9", `lock j -- sh -c "echo $v"`, ""},
+	{"x; exit 9", `lock j -- sh -c -e -- "echo $v"`, ""},
+	{"x; exit 9", `lock j -- sh -ce "echo $v"`, ""},
 }
 
 func TestAnswerNeverBecomesCode(t *testing.T) {

@@ -14,8 +14,9 @@ import (
 // This file keeps the answer of a command from becoming code. If the key src holds `x; delete b`, then
 // `set v = get src; txn "put a $v"` must not delete b. One plain word, such as a revision, can do no such harm.
 
-// plainWord matches a word that has no meaning in a transaction or in sh, and is no flag.
-var plainWord = regexp.MustCompile(`^([\pL\pN_./:@%+=,][-\pL\pM\pN_./:@%+=,]*|-\d+(\.\d+)?)$`)
+// plainWord matches a word that has no meaning in a transaction or in sh, and is no flag. That includes a negative
+// number, and an address of IPv6.
+var plainWord = regexp.MustCompile(`^([\pL\pN_./:@%+=,][-\pL\pM\pN_./:@%+=,’]*|-\d+(\.\d+)?|\[[\da-f:.]+\]:\d+)$`)
 
 func isPlainWord(text string) bool { return plainWord.MatchString(text) }
 
@@ -50,13 +51,14 @@ func isCode(before []string, word string, parsed command.Parsed) bool {
 	if line, runs := parsed.Flags["run"]; runs {
 		return word == line || strings.HasSuffix(word, "-run="+line)
 	}
-	if n := len(before); n > 0 && shellOption.MatchString(before[n-1]) && slices.Contains(before, "--") {
-		return slices.ContainsFunc(before, isShell) // as in `lock job -- sh -c "echo $v"`
+	if slices.Contains(before, "--") && slices.ContainsFunc(before, isShell) { // as in `lock job -- sh -c "echo $v"`
+		return endsWithCodeOption.MatchString(strings.Join(before, "\x00"))
 	}
 	return takesBlock(parsed.Command) && word == parsed.Args[0]
 }
 
-var shellOption = regexp.MustCompile(`^-[a-z]*c$`)
+// endsWithCodeOption matches words, joined by NUL, that end with the -c of a shell and any further options.
+var endsWithCodeOption = regexp.MustCompile(`\x00-[a-z]*c[a-z]*(\x00-[-a-z]*)*$`)
 
 func isShell(program string) bool {
 	return slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh", "fish"}, path.Base(program))

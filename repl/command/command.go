@@ -61,7 +61,7 @@ type Command struct {
 	// NotOnEtcd says what to use instead if the cluster is an etcd, where the shell then refuses the command. It is empty
 	// for a command that works there.
 	NotOnEtcd string
-	// ForeignFlags says what to use instead of flags that only a similar program has, by their names without dashes.
+	// ForeignFlags says what to use instead of flags that only a similar program or command has, by their bare names.
 	ForeignFlags map[string]string
 	// InTransaction says what the command does while a transaction is being written line by line.
 	InTransaction TransactionRole

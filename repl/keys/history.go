@@ -89,6 +89,9 @@ var revert = &command.Command{
 		"had then. If that lease has ended, or the key belongs to a lock or an election, nothing changes.\n" +
 		"A revision that is older than the history works only if `history KEY` still lists it.",
 	Example: "revert greeting 12",
+	ForeignFlags: map[string]string{
+		"prefix": "to revert all keys with a prefix, run `backup FILE PREFIX -rev REV`, and then `restore FILE`",
+	},
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		revision, err := argument("REV", args[1], command.Uint[uint64])
 		if err != nil {

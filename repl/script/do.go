@@ -166,7 +166,7 @@ func (s *Session) execute(
 	c, err := parse(env, st)
 	line := advice.Line{
 		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
-		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
+		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err,
 		Typed: s.typed(), Single: s.Single, NoNode: s.Connection().NoNode,
 	}
 	return c, line.Run(err, func() error { return run(c) })

@@ -28,9 +28,8 @@ type Line struct {
 	// Common defines the flags that all commands take.
 	Common func(*flag.FlagSet)
 	Env    *command.Env
-	// Err prints warnings, and Place is their beginning, such as "setup.kv:3: ".
-	Err   *print.Printer
-	Place string
+	// Err prints warnings.
+	Err *print.Printer
 	// Typed: a person has typed the line at a prompt. Single: the line is the arguments of kv.
 	Typed, Single bool
 	// NoNode is that of the session's script.Connection.

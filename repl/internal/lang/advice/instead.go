@@ -99,6 +99,9 @@ func (l *Line) quotedProgram() (line string, given bool) {
 	if l.Command == nil || from >= len(words) {
 		return "", false
 	}
+	if from+1 < len(words) && words[from+1] == words[from-1] { // the flag is given twice
+		return "", true
+	}
 	for to := from + 2; to <= min(len(words), mostWords); to++ {
 		if to < len(words) && !flagWord.MatchString(words[to]) {
 			continue

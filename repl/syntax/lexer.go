@@ -108,8 +108,8 @@ func (l *Lexer) next(rest []byte) int {
 		}
 		if rest[1] != '\n' {
 			l.begin()
-			if strings.IndexByte(special+"\t\r", rest[1]) < 0 {
-				l.noteBackslash(needsBackslash(rest[1], l.at == l.word.At))
+			if !needsBackslash(rest[1], l.at == l.word.At) {
+				l.loseBackslash()
 			}
 			l.buffer, l.doubts.bare = append(l.buffer, rest[1]), append(l.doubts.bare, rest[1])
 		}
@@ -136,10 +136,8 @@ func (l *Lexer) add(rest []byte, ends string) int {
 	return n
 }
 
-// noteBackslash notes the backslash that is being read, which may be meant as text.
-func (l *Lexer) noteBackslash(isEscape bool) {
-	l.doubts.backslashes = append(l.doubts.backslashes, backslash{l.at - l.word.At, isEscape})
-}
+// loseBackslash notes that the backslash which is being read escapes nothing.
+func (l *Lexer) loseBackslash() { l.doubts.backslashes = append(l.doubts.backslashes, l.at-l.word.At) }
 
 var escapes = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', '0': 0}
 
@@ -163,10 +161,12 @@ func (l *Lexer) escape(rest []byte) int {
 		l.buffer = append(l.buffer, rest[1])
 	case rest[1] != '\n':
 		c, ok := escapes[rest[1]]
-		if !ok {
+		if ok {
+			l.doubts.escapes = append(l.doubts.escapes, l.at-l.word.At)
+		} else {
 			c = rest[1]
+			l.loseBackslash()
 		}
-		l.noteBackslash(ok)
 		l.buffer = append(l.buffer, c)
 	}
 	return 2

@@ -3,6 +3,7 @@ package syntax
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -31,16 +32,11 @@ const (
 
 // doubts is what a Lexer notes about the word that it reads.
 type doubts struct {
-	backslashes []backslash // those that may be meant as text, unlike the one in \" or \$
-	brackets    int         // how many are open outside quotes
-	quotes      bool        // a quote has opened between such brackets
-	bare        []byte      // the word outside quotes, with an x for all that is in quotes
-}
-
-// backslash is a backslash that the shell removes from a word.
-type backslash struct {
-	at       int // in the word as it is written
-	isEscape bool
+	backslashes []int  // where those that escape nothing stand in the word as it is written
+	escapes     []int  // where \n, \t, \r and \0 stand
+	brackets    int    // how many are open outside quotes
+	quotes      bool   // a quote has opened between such brackets
+	bare        []byte // the word outside quotes, with an x for all that is in quotes
 }
 
 var (
@@ -48,15 +44,15 @@ var (
 	innerQuotes = regexp.MustCompile(`^"[^"$\\]*[ {\[=:,]"[\pL\pN][^"$]*".*"$`)
 	// indexed matches a name whose only quotes are around variables, such as user:{"$id"}:name.
 	indexed = regexp.MustCompile(`^[^"'{\[=]+([^"'=]|"\$[^"]+")*$`)
-	// windowsPath matches a path that begins with an escape, such as "C:\new". "c:\n" and "E:\tError" are texts.
-	windowsPath = regexp.MustCompile(`^"[C-Zcd]:\\[ntr][a-z]`)
+	// drivePath matches a path of Windows, such as "C:\new". "c:\n" and "E:\tError" are texts with escapes.
+	drivePath = regexp.MustCompile(`^"[C-Zcd]:\\([ntr][a-z]|[^ntr0x"\\$])`)
 	// octal matches the escape of other languages in "\033[0m".
 	octal = regexp.MustCompile(`^\\0[0-7][0-7]`)
 )
 
-// needsBackslash reports whether a character that is not special may mean something outside quotes.
+// needsBackslash reports whether a character outside quotes may mean something without a backslash before it.
 func needsBackslash(c byte, beginsWord bool) bool {
-	return c == '{' || c == '[' || (beginsWord && operator(c))
+	return strings.IndexByte(special+"\t\r{[", c) >= 0 || (beginsWord && operator(c))
 }
 
 // addBare notes text that stands outside quotes.
@@ -74,6 +70,13 @@ func (d *doubts) addBare(text []byte) {
 
 // loss returns the Loss of a word that is written so. before are the earlier words of its statement.
 func (d *doubts) loss(written string, before []Word) Loss {
+	isPath := len(d.backslashes)+len(d.escapes) > 0 && drivePath.MatchString(written)
+	for _, at := range d.escapes {
+		if isPath || octal.MatchString(written[at:]) {
+			d.backslashes = append(d.backslashes, at)
+		}
+	}
+	slices.Sort(d.backslashes)
 	namesField := len(before) > 0 && before[len(before)-1].Keyword("{") && strings.Contains(written, `":`)
 	switch {
 	case !utf8.ValidString(written):
@@ -82,18 +85,16 @@ func (d *doubts) loss(written string, before []Word) Loss {
 		return Loss{LostQuotes, "the shell would remove the quotes", written}
 	case written[0] == '"' && strings.Count(written, `"`) > 2 && innerQuotes.MatchString(written):
 		return Loss{LostQuotes, "the shell would remove the inner quotes", written[1 : len(written)-1]}
-	case len(d.backslashes) > 0 && windowsPath.MatchString(written):
+	case isPath:
 		return Loss{LostBackslash, "the shell would take the backslashes of a path for escapes", d.doubled(written)}
-	}
-	for _, b := range d.backslashes {
-		if !b.isEscape {
-			after, _ := utf8.DecodeRuneInString(written[b.at+1:])
-			why := fmt.Sprintf(`\%c is not an escape, so the shell would remove the backslash`, after)
-			return Loss{LostBackslash, why, d.doubled(written)}
+	case len(d.backslashes) > 0:
+		rest := written[d.backslashes[0]:]
+		after, _ := utf8.DecodeRuneInString(rest[1:])
+		why := fmt.Sprintf(`\%c is not an escape, so the shell would remove the backslash`, after)
+		if octal.MatchString(rest) {
+			why = octal.FindString(rest) + ` is not an escape; the escape for a byte is \xNN`
 		}
-		if code := octal.FindString(written[b.at:]); code != "" {
-			return Loss{LostBackslash, code + ` is not an escape; the escape for a byte is \xNN`, d.doubled(written)}
-		}
+		return Loss{LostBackslash, why, d.doubled(written)}
 	}
 	if why := FindLookalike(string(d.bare)); why != "" {
 		return Loss{Kind: Lookalike, Why: why}
@@ -101,17 +102,17 @@ func (d *doubts) loss(written string, before []Word) Loss {
 	return Loss{}
 }
 
-// doubled returns a word with two backslashes for each that may be meant as text.
+// doubled returns a word with two backslashes for each that escapes nothing.
 func (d *doubts) doubled(written string) string {
 	var b strings.Builder
 	if strings.HasPrefix(strings.TrimPrefix(written, `"`), `\\`) { // both are meant in \\server\share
-		first := backslash{at: strings.IndexByte(written, '\\')}
-		d.backslashes = append([]backslash{first, first}, d.backslashes...)
+		first := strings.IndexByte(written, '\\')
+		d.backslashes = append([]int{first, first}, d.backslashes...)
 	}
 	end := 0
-	for _, slash := range d.backslashes {
-		b.WriteString(written[end:slash.at] + `\`)
-		end = slash.at
+	for _, at := range d.backslashes {
+		b.WriteString(written[end:at] + `\`)
+		end = at
 	}
 	return b.String() + written[end:]
 }

@@ -37,8 +37,10 @@ func TestLoss(t *testing.T) {
 			`{"a":1}`, `["a"]`, `x={'a':1}`, `{ "a": 1 }`, `"{"a":1}"`, `"say "hi" now"`, `"["1","2"]"`, `["$a"]`,
 			`a["b"]`, `x=["$a"]`,
 		},
-		Lookalike: {`“Rome”`, `a=“b”`, `{“a”:1}`, `‘a’`, `«a»`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b"},
-		NotUTF8:   {"Z\xfcrich", "'Z\xfcrich'"},
+		Lookalike: {
+			`“Rome”`, `a=“b”`, `{“a”:1}`, `‘a’`, `«a»`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b",
+		},
+		NotUTF8: {"Z\xfcrich", "'Z\xfcrich'"},
 	} {
 		for _, text := range texts {
 			if got := lossOf(t, "x "+text); got != want {

@@ -30,7 +30,7 @@ func inDoubleQuotes(word string) string {
 		}
 		return Hex(hidden)
 	})
-	if windowsPath.MatchString(`"` + text) {
+	if drivePath.MatchString(`"` + text) {
 		return word[:2] + Hex(word[2:3]) + text[len(`C:\n`):]
 	}
 	return text

@@ -115,6 +115,7 @@ func FuzzParse(f *testing.F) {
 		`set a "$b${c}$?" > x >>y | z`, "a $1$", "\\\n\\a"} {
 		f.Add(seed, 3)
 	}
+	f.Add(`a "C:\new" "\033"`, 7)
 	f.Fuzz(func(t *testing.T, text string, at int) {
 		whole, err := Parse(text)
 		// Pieces give what the whole gives.

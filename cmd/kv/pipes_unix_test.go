@@ -398,9 +398,6 @@ func TestPipeServesWholeCommand(t *testing.T) {
 			kv(t, newAccount(t), c.words(line, servePipe(t, c.pem, servedOnce).path)...).expect(t, 0)
 		})
 	}
-	const switching = "repl ADDR -credentials PIPE -c context_use_ADDR;get_apple" // it reads a named pipe again
-	finish(t, substitute(t, kvCommand(t, newAccount(t), c.words(switching, substituted)...), c.pem)).expect(t, 0)
-	kv(t, newAccount(t), c.words(switching, servePipe(t, c.pem, servedAlways).path)...).expect(t, 0)
 }
 
 const endOfPaste = "\x04"

@@ -157,8 +157,8 @@ func (p *program) runFor(ctx context.Context, env *command.Env, e event) (code i
 		case v.fits():
 			how.Variables = append(how.Variables, v.name+"="+string(v.value))
 		case p.names(v.name):
-			return 0, fmt.Errorf("the program was not run for %s, because $%s cannot hold more than 32 KiB or a NUL byte; %s",
-				brief(syntax.Quote(string(e.Key)), longValue), v.name, v.instead)
+			const format = "the program was not run for %s, because $%s cannot hold more than 32 KiB or a NUL byte; %s"
+			return 0, fmt.Errorf(format, brief(syntax.Quote(string(e.Key)), longValue), v.name, v.instead)
 		default:
 			how.Variables = append(how.Variables, v.name)
 		}

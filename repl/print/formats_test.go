@@ -46,17 +46,22 @@ func TestFormats(t *testing.T) {
 		answer any
 		want   string
 	}{
-		{JSONLines, sequence(nil, spaced, binary), `{"key":"a b","note":"say \"hi\"","count":1,"took_ms":0}` + "\n" + `{"key":{"base64":"/w=="},"count":0,"took_ms":0}` + "\n"},
+		{JSONLines, sequence(nil, spaced, binary),
+			`{"key":"a b","note":"say \"hi\"","count":1,"took_ms":0}` + "\n" +
+				`{"key":{"base64":"/w=="},"count":0,"took_ms":0}` + "\n"},
 		{JSONLines, []thing{}, ""},
 		{JSONLines, "hi", `{"text":"hi"}` + "\n"},
 		{CSV, []thing{spaced, binary}, "key,key_base64,note,count,took_ms\na b,,\"say \"\"hi\"\"\",1,0\n,/w==,,0,0\n"},
 		{CSV, sequence(nil), "key,key_base64,note,count,took_ms\n"},
-		{CSV, thing{Key: Bytes("=1+1"), Note: "@x", Count: -5}, "key,key_base64,note,count,took_ms\n'=1+1,PTErMQ==,'@x,-5,0\n"},
+		{CSV, thing{Key: Bytes("=1+1"), Note: "@x", Count: -5},
+			"key,key_base64,note,count,took_ms\n'=1+1,PTErMQ==,'@x,-5,0\n"},
 		{CSV, []any{7, 8, "a"}, "value\n7\n8\ntext,text_base64\na,\n"},
 		{Unquoted, spaced, "a b\t'say \"hi\"'\t1\t0s\n"},
 		{JSON, old, `{"key":"a","note":null,"total":2,"took_ms":null}` + "\n"},
-		{JSON, newer, `{"key":"b","note":"","total":0,"took_ms":null,"before":{"key":"a","note":null,"total":2,"took_ms":null}}` + "\n"},
-		{JSON, struct{ All []*aged }{[]*aged{&old, nil}}, `{"All":[{"key":"a","note":null,"total":2,"took_ms":null},null]}` + "\n"},
+		{JSON, newer, `{"key":"b","note":"","total":0,"took_ms":null,` +
+			`"before":{"key":"a","note":null,"total":2,"took_ms":null}}` + "\n"},
+		{JSON, struct{ All []*aged }{[]*aged{&old, nil}},
+			`{"All":[{"key":"a","note":null,"total":2,"took_ms":null},null]}` + "\n"},
 		{CSV, old, "total,key,key_base64,note,took_ms\n2,a,,,\n"},
 		{CSV, aged{since: &since{Note: "x"}}, "total,key,key_base64,note,took_ms,before\n0,,,x,,\n"},
 		{Plain, old, "a\t-\n"},

@@ -162,7 +162,8 @@ func script(t *testing.T, name string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
+	isNoCommand := func(line string) bool { return line == "" || line[0] == '#' }
+	return slices.DeleteFunc(strings.Split(string(text), "\n"), isNoCommand)
 }
 
 // startSingle starts a secured cluster of one member. It returns the place of its administrator, and the URL of its

@@ -27,7 +27,8 @@ func TestIndexLinksEachPage(t *testing.T) {
 	index, err := fs.ReadFile(root, indexPage)
 	must(t, err)
 	doors := []string{
-		"architecture.md", "commands.md", "lessons.md", "raft.md", "shell.md", "tour.md", "upgrade.md", "operate", "use",
+		"architecture.md", "commands.md", "lessons.md", "raft.md", "shell.md", "tour.md", "upgrade.md",
+		"operate", "use",
 	}
 	for _, page := range manualPages(t, root) {
 		if page == indexPage {

@@ -170,6 +170,7 @@ func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	const short, child = 50 * time.Millisecond, "sleep 3600 &"
 	const detached = "setsid sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"
+	locked := plan{Locked: true, Linger: short}
 	for name, c := range map[string]struct {
 		child        string
 		signal       syscall.Signal // ends the wait of the program
@@ -177,13 +178,13 @@ func TestLeftovers(t *testing.T) {
 		plan         plan
 		warns, fails bool
 	}{
-		"a success":                 {child, syscall.SIGUSR1, "exit 0", plan{Locked: true, Linger: short}, false, true},
+		"a success":                 {child, syscall.SIGUSR1, "exit 0", locked, false, true},
 		"a success without a lock":  {child, syscall.SIGUSR1, "exit 0", plan{Linger: short}, false, true},
 		"a success in a playground": {child, syscall.SIGUSR1, "exit 0", plan{}, false, false},
-		"a failure":                 {child, syscall.SIGUSR1, "exit 3", plan{Locked: true, Linger: short}, true, false},
+		"a failure":                 {child, syscall.SIGUSR1, "exit 3", locked, true, false},
 		"the program is killed":     {child, syscall.SIGUSR1, "kill -s KILL $$", plan{Linger: time.Hour}, false, false},
 		"a success after a signal":  {child, syscall.SIGTERM, "exit 0", plan{Linger: time.Hour}, false, true},
-		"a detached helper":         {detached, syscall.SIGUSR1, "exit 0", plan{Locked: true, Linger: short}, true, false},
+		"a detached helper":         {detached, syscall.SIGUSR1, "exit 0", locked, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -203,14 +204,15 @@ func TestLeftovers(t *testing.T) {
 func TestSupervisedJobFinishesItsOutput(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "out")
-	cmd := exec.Command("/bin/sh", "-c", `(while kill -0 $$; do sleep 0.01; done; sleep 0.1; echo x >"$0") 2>&- &`, file)
+	const line = `(while kill -0 $$; do sleep 0.01; done; sleep 0.1; echo x >"$0") 2>&- &`
+	cmd := exec.Command("/bin/sh", "-c", line, file)
 	code, err := Supervise(t.Context(), cmd, Terms{})
 	if written, _ := os.ReadFile(file); code != 0 || err != nil || string(written) != "x\n" {
 		t.Errorf("exit code %d, %v; the file has %q", code, err, written)
 	}
 }
 
-// runPlan runs a line, and signals the job once it has printed something. It returns the last report and standard error.
+// runPlan runs a line, and signals the job once it has printed something. warning is its standard error.
 func runPlan(t *testing.T, line string, p plan, sig syscall.Signal) (last report, warning string) {
 	relay, err := startRelay()
 	if err != nil {

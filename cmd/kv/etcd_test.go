@@ -262,7 +262,7 @@ func TestProbeForTLS(t *testing.T) {
 	defer web.Close()
 	silent := paused.Addr().String()
 	speaksTLS := func(addresses []string, patience time.Duration) bool {
-		_, speaks := target.ProbeTLS(new(dial.TCP), addresses, nil, time.Hour, patience)
+		speaks := target.ProbeTLS(new(dial.TCP), addresses, nil, time.Hour, patience)
 		return speaks
 	}
 	if speaksTLS([]string{silent}, time.Millisecond) || speaksTLS(target.Split(silent, sharedCluster(t)), time.Hour) {

@@ -51,7 +51,7 @@ func TestInitFrom(t *testing.T) {
 	kv(t, env, "backup", "-verify", files[0]).expect(t, 0)
 	kv(t, env, "version").expect(t, 0)
 	kv(t, env, "help").expect(t, 0)
-	kv(t, env, "list", "-count", "-addr", sharedCluster(t)).expect(t, 0) // which is open
+	kv(t, env, "list", "-count", "-addr", "http://"+sharedCluster(t)).expect(t, 0) // which is open
 	must(t, os.WriteFile(secret, []byte(call(t, "", "secret").out), 0o400))
 	m.start(t, env, m.flags()...)
 	kv(t, env, "init", m.address(), "-from", files[0]).expect(t, 0, "another CA")

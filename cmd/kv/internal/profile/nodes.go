@@ -19,7 +19,7 @@ import (
 // nodeFile returns the file for an address.
 func nodeFile(address string) (string, error) {
 	host, port, _ := net.SplitHostPort(address) // a bad address names no node's file
-	if host == "localhost" || net.ParseIP(host).IsUnspecified() {
+	if strings.EqualFold(strings.TrimSuffix(host, "."), "localhost") || net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
 	dir, err := configDir()

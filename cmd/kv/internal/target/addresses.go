@@ -36,13 +36,19 @@ func overlap(a, b []string) bool {
 	})
 }
 
+// localhost has the hosts at which a client reaches a node that listens on localhost.
+var localhost = []string{"localhost", "localhost.", "127.0.0.1", "::1", "0.0.0.0", "::"}
+
 func normal(address string) string {
-	host, port, _ := net.SplitHostPort(address)
-	if host == "127.0.0.1" || host == "::1" {
+	address = strings.ToLower(address)
+	if host, port, _ := net.SplitHostPort(address); slices.Contains(localhost, host) {
 		return "localhost:" + port
 	}
-	return strings.ToLower(address)
+	return address
 }
+
+// isRemote reports whether a connection to an address may leave this machine.
+func isRemote(address string) bool { return !IsLoopback(normal(address)) }
 
 func portOf(address string) string {
 	_, port, _ := net.SplitHostPort(address)

@@ -52,44 +52,47 @@ func choose(s sources) (Cluster, error) {
 			return Cluster{}, err
 		}
 	}
-	var rivals []rival
-	if named.context != "" && len(named.addrs) > 0 {
-		rivals = append(rivals, rival{named.contextLabel + words.ShellWord(named.context), c.Target.Addr})
-	}
-	for _, addr := range named.addrs {
-		rivals = append(rivals, rival{named.addrLabel + words.ShellWord(addr), addr})
-		c.Target.Addr = addr
-	}
-	for i := 1; i < len(rivals); i++ {
-		if !s.isOneCluster(c, rivals[i-1].addr, rivals[i].addr) {
-			return Cluster{}, command.Misuse("%s and %s name two clusters, or one of them does not answer; %s",
-				rivals[i-1].label, rivals[i].label, named.remedy)
+	for i, addr := range named.addrs {
+		isFirstChoice := i == 0 && named.context == ""
+		if !isFirstChoice && !s.isOneCluster(c, c.Target.Addr, addr) {
+			return Cluster{}, named.refuse(i)
 		}
+		c.Target.Addr = addr
 	}
 	return s.complete(c)
 }
 
 // naming is what the flags, the variables or the user's saved choice say about the cluster.
 type naming struct {
-	addrs   []string // each is a list of addresses
-	context string
-
-	addrLabel, contextLabel, remedy string // for the refusal of two clusters
+	addrs       []string // each is a list of addresses
+	context     string
+	byVariables bool
 }
 
-// rival is one of several choices on the same level.
-type rival struct{ label, addr string }
+// refuse returns the error for addrs[i] and the choice before it.
+func (n naming) refuse(i int) error {
+	const two = " name two clusters, or one of them does not answer; "
+	addr, context := words.ShellWord(n.addrs[i]), words.ShellWord(n.context)
+	switch {
+	case i > 0:
+		return command.Misuse("the addresses %s and %s"+two+"give only one of them, or for members of one cluster, "+
+			"write -addr %s", words.ShellWord(n.addrs[i-1]), addr, words.ShellWord(strings.Join(n.addrs, ",")))
+	case n.byVariables:
+		return command.Misuse("KV_CONTEXT=%s and KV_ADDR=%s"+two+"unset one of them, or choose with -addr or -context",
+			context, addr)
+	}
+	return command.Misuse("-context %s and the address %s"+two+"give only one of them", context, addr)
+}
 
 // naming returns the highest level that names a cluster. It is empty if a credentials file or a login does, or nothing.
 func (s sources) naming() (naming, error) {
 	switch {
 	case s.flags.Addr != "" || s.flags.Context != "":
-		return naming{s.flags.addrs(), s.flags.Context, "the address ", "-context ", "give only one of them"}, nil
+		return naming{addrs: s.flags.addrs(), context: s.flags.Context}, nil
 	case s.addr != "" && len(Split(s.addr)) == 0:
 		return naming{}, command.Misuse("KV_ADDR=%q has no address; set it to HOST:PORT, or unset it", s.addr)
 	case s.addr != "":
-		const remedy = "unset one of them, or choose with -addr or -context"
-		return naming{[]string{s.addr}, s.context, "KV_ADDR=", "KV_CONTEXT=", remedy}, nil
+		return naming{addrs: []string{s.addr}, context: s.context, byVariables: true}, nil
 	case s.context != "" || s.flags.Credentials != "" || s.credentials != "":
 		return naming{context: s.context}, nil
 	}
@@ -113,12 +116,11 @@ func (s sources) withContext(c Cluster) (Cluster, error) {
 		addresses = slices.Concat(addresses, slices.DeleteFunc(slices.Clone(learned), isKnown))
 	}
 	t.Addr, c.Format = strings.Join(addresses, ","), saved.Output
-	hasIdentity := saved.Credentials != "" || saved.Secret != "" || saved.User != "" || saved.Cert != ""
 	byVariables := t.Context == "" && !t.hasIdentity() && s.credentials != ""
 	switch {
 	case t.Credentials != "" || t.secret != "":
 		return c, nil
-	case byVariables && hasIdentity && absolute(s.credentials) != saved.Credentials:
+	case byVariables && saved.HasIdentity() && absolute(s.credentials) != saved.Credentials:
 		return c, command.Misuse("KV_CONTEXT=%s and KV_CREDENTIALS=%s name two identities; "+
 			"unset one of them, or choose with -context or -credentials",
 			words.ShellWord(c.Context), words.ShellWord(s.credentials))

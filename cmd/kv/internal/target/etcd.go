@@ -68,7 +68,8 @@ func (t Target) secureAsEtcd(c *Cluster) error {
 	}
 	if !secure && wantsTLS && !strings.Contains(given, "http://") {
 		if given != "" {
-			_, secure = ProbeTLS(&dial.TCP{Network: t.network}, addresses, config, timeout, cmp.Or(timeout, connectTimeout))
+			tcp := &dial.TCP{Network: t.network}
+			secure = ProbeTLS(tcp, addresses, config, timeout, cmp.Or(timeout, connectTimeout))
 		}
 		if !secure && t.etcd.user != "" {
 			return command.Misuse("the ETCDCTL variables ask for TLS, but no server has answered with it; "+

@@ -18,7 +18,7 @@ import (
 func (s sources) atLatestLogin(c Cluster) (Cluster, error) {
 	latest := s.logins[0]
 	c.Credentials = latest.File
-	if !allOnLoopback(c.Addresses) {
+	if slices.ContainsFunc(c.Addresses, isRemote) {
 		return c, nil
 	}
 	var first answer
@@ -40,17 +40,18 @@ func (s sources) atLatestLogin(c Cluster) (Cluster, error) {
 // atAddresses chooses for addresses that the user has named, or for the default address. With http:// or https://, the
 // user has said what to expect on loopback.
 func (s sources) atAddresses(c Cluster) (Cluster, error) {
-	remote := slices.DeleteFunc(slices.Clone(c.Addresses), IsLoopback)
+	remote := slices.DeleteFunc(slices.Clone(c.Addresses), func(a string) bool { return !isRemote(a) })
 	if login := s.loginAt(remote); login != nil { // never without TLS, or an attacker could pose as an open cluster
 		c.Credentials = login.File
 		return c, nil
 	}
 	login, hasScheme := s.loginAt(c.Addresses), strings.Contains(c.Target.Addr, "://")
-	if !hasScheme && (login != nil || (s.secret != "" && len(remote) == 0)) {
+	hasLocalSecret := s.secret != "" && len(remote) == 0
+	if !hasScheme && (login != nil || hasLocalSecret) {
 		return s.expectSecured(c, login, s.ask(c.Addresses, true))
 	}
 	var first answer
-	if len(s.logins) > 0 || (s.secret != "" && len(remote) == 0) {
+	if len(s.logins) > 0 || hasLocalSecret {
 		first = firstAnswer(s.ask(c.Addresses, false))
 	}
 	c.Credentials = s.loginFor(first)
@@ -126,8 +127,4 @@ func (s sources) loginFor(a answer) (file string) {
 		}
 	}
 	return file
-}
-
-func allOnLoopback(addresses []string) bool {
-	return !slices.ContainsFunc(addresses, func(a string) bool { return !IsLoopback(a) })
 }

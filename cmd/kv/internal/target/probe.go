@@ -17,12 +17,12 @@ import (
 // defaultTimeout is that of a command without -timeout.
 const defaultTimeout = 5 * time.Second
 
-// ProbeTLS offers all servers a handshake at once. It reports whether the first answer is TLS, and returns its unverified
-// certificates. config may be nil. timeout is that of a command, and bounds the wait for DNS. patience bounds that for the
-// connection, and then that for the handshake.
-func ProbeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, bool) {
-	a := firstAnswer((&prober{tcp: tcp, config: config, timeout: timeout, patience: patience}).ask(addresses))
-	return a.chain, a.speaks() == encrypted
+// ProbeTLS offers all servers a handshake at once. It reports whether the first answer is TLS. config may be nil.
+// timeout is that of a command, and bounds the wait for DNS. patience bounds that for the connection, and then that for
+// the handshake.
+func ProbeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) bool {
+	p := &prober{tcp: tcp, config: config, timeout: timeout, patience: patience}
+	return firstAnswer(p.ask(addresses)).speaks() == encrypted
 }
 
 // protocol is how a server has answered a handshake.

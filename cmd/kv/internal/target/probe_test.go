@@ -28,10 +28,10 @@ func (slowDNS) Dial(context.Context, string) (net.Conn, error) {
 func TestProbeWaitsForDNS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tcp := &dial.TCP{Network: slowDNS{}}
-		if _, speaks := ProbeTLS(tcp, []string{"db1:1"}, nil, time.Second, connectTimeout); speaks {
+		if ProbeTLS(tcp, []string{"db1:1"}, nil, time.Second, connectTimeout) {
 			t.Error("the probe has outlasted the timeout")
 		}
-		if _, speaks := ProbeTLS(tcp, []string{"db1:1"}, nil, 30*time.Second, connectTimeout); !speaks {
+		if !ProbeTLS(tcp, []string{"db1:1"}, nil, 30*time.Second, connectTimeout) {
 			t.Error("the probe has not waited for DNS")
 		}
 	})

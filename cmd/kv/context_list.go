@@ -51,7 +51,8 @@ type contextRow struct {
 }
 
 // all returns the contexts and then the logins. For programs on the command line, the used context is the one that
-// `kv context use` has chosen. Otherwise it is that of the cluster in use, which is returned, too.
+// `kv context use` has chosen, unless a login came later. Otherwise it is that of the cluster in use, which is
+// returned, too.
 func (c *contextCall) all(ctx context.Context, env *command.Env) (all []shownContext, inUse target.Cluster, err error) {
 	saved, err := profile.ReadContexts()
 	if err != nil {
@@ -59,10 +60,8 @@ func (c *contextCall) all(ctx context.Context, env *command.Env) (all []shownCon
 	}
 	if c.shell != nil || env.Screen || c.logins {
 		inUse, _ = c.inUse(ctx) // the list helps to repair a choice that fails
-	} else if _, chosen, err := saved.Chosen(); err != nil {
-		return nil, inUse, err
-	} else if chosen {
-		inUse.Context = saved.Current
+	} else if name, chosen, _ := profile.Choice(); chosen {
+		inUse.Context = name
 	}
 	for _, name := range slices.Sorted(maps.Keys(saved.All)) {
 		if err := c.holdPipe(ctx, saved.All[name].Credentials); err != nil {

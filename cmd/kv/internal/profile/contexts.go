@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -36,6 +37,11 @@ type Context struct {
 	Secret string `json:"secret,omitempty"`
 	// User is the user of an etcd; "" for none.
 	User string `json:"user,omitempty"`
+}
+
+// HasIdentity reports whether the context says who the user is.
+func (c Context) HasIdentity() bool {
+	return c.Credentials != "" || c.Secret != "" || c.User != "" || c.Cert != ""
 }
 
 // TLSFiles are the settings of TLS for a cluster that is reached without a credentials file. All may be empty.
@@ -75,28 +81,32 @@ func (c *Contexts) Find(name string) (Context, error) {
 	return saved, nil
 }
 
-// Chosen returns when the current context was chosen, which a second file records. The release with protocol 1 wrote no
-// such file, and Chosen returns false. The next release ignored contexts, so the user may have forgotten that choice.
+// Chosen returns when the context became current, and whether the user has chosen it. A second file records both. See
+// ProposeContext for a context that is not chosen. The release with protocol 1 wrote no such file, and the next release
+// ignored contexts, so the user may have forgotten that choice.
 func (c *Contexts) Chosen() (at time.Time, chosen bool, err error) {
 	name, err := owner.ReadFile(c.choiceFile())
 	if err != nil && isAbsent(c.choiceFile()) {
 		return time.Time{}, false, nil
 	}
-	if err != nil || string(name) != c.Current {
+	if err != nil || strings.TrimSuffix(string(name), proposed) != c.Current {
 		return time.Time{}, false, err
 	}
 	info, err := os.Stat(c.choiceFile())
 	if err != nil {
 		return time.Time{}, false, err
 	}
-	return info.ModTime(), true, nil
+	return info.ModTime(), string(name) == c.Current, nil
 }
+
+// proposed follows the name in the choice file after ProposeContext.
+const proposed = "?"
 
 func (c *Contexts) choiceFile() string { return c.file + ".current" }
 
-// choose makes a context current; "" makes none.
+// choose makes a context current; "" makes none. The name may end in proposed.
 func (c *Contexts) choose(name string) error {
-	c.Current = name
+	c.Current = strings.TrimSuffix(name, proposed)
 	return owner.WriteFile(c.choiceFile(), owner.WriteOptions{}, func(w io.Writer) error {
 		_, err := io.WriteString(w, name)
 		return err
@@ -129,6 +139,15 @@ func SaveContext(name string, added Context) error {
 	return change(func(c *Contexts) error {
 		c.All[name] = added
 		return nil
+	})
+}
+
+// ProposeContext saves a context, and makes it current but not chosen. Commands that name no cluster are then refused
+// until the user chooses a context or a login.
+func ProposeContext(name string, added Context) error {
+	return change(func(c *Contexts) error {
+		c.All[name] = added
+		return c.choose(name + proposed)
 	})
 }
 

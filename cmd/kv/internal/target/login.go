@@ -66,6 +66,11 @@ func BeginsAt(l profile.Login, address string) bool {
 	return overlap([]string{command.First(l.Addresses)}, []string{address})
 }
 
+// LeadsTo reports whether a context has the cluster and the identity of a login.
+func LeadsTo(c profile.Context, l profile.Login) bool {
+	return (c.Credentials == l.File || !c.HasIdentity()) && overlap(Addresses(c.Addresses...), l.Addresses)
+}
+
 // IsDefault reports whether a command that names no cluster uses a login, at the login's cluster.
 func IsDefault(ctx context.Context, l profile.Login) bool {
 	next, err := Target{}.During(ctx).Choose(0)

@@ -152,7 +152,7 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &n.stopTimeout, "stop-timeout", "when stopping, wait up to `TIME` to transfer leadership (default 5s)", command.Duration)
 	// The last value wins, so that KV_FLAGS and the chart's extraArgs can override the flags before them.
 	f.VisitAll(func(defined *flag.Flag) { command.Allow(f, command.Repeated, defined.Name) })
-	command.Allow(f, command.Empty, "extra-hosts", "token") // see prepare
+	command.Allow(f, command.Empty, "extra-hosts", "host", "token") // see prepare
 }
 
 // prepare completes the flags in f from the environment, and refuses those that contradict each other.
@@ -178,6 +178,10 @@ func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 	// A member needs no token, so -token "$(kv token)" restarts it even while its cluster is down.
 	if command.Given(f, "token") && n.cfg.Token == "" && !n.advisor.WasMember() {
 		return command.Misuse("the value of -token is empty; get a token with `kv token`")
+	}
+	// kv.service passes an empty -host if HOST is not set. A member that was created that way listens on loopback.
+	if command.Given(f, "host") && n.cfg.Host == "" && !n.advisor.WasMember() {
+		return command.Misuse("the value of -host is empty; give this machine's address, or 127.0.0.1")
 	}
 	n.forPerson = n.isForPerson(ctx, f)
 	if n.forPerson {

@@ -79,6 +79,48 @@ func TestRestoredClusterBesideTheOriginal(t *testing.T) {
 	me.prints(t, "prod", "get cluster")
 }
 
+// TestFirstContextBesideALogin: whoever adds a context may mean either cluster for the next command.
+func TestFirstContextBesideALogin(t *testing.T) {
+	t.Parallel()
+	me := newAccount(t)
+	secured := me.bootstrap(t)
+	lab, _ := oneNode(t)
+	for range 2 {
+		me.kv(t, "context add lab", lab).expect(t, 0, "kv context use lab")
+		me.kv(t, "put cluster unknown").expect(t, 2, "kv context use lab", "kv context use -")
+	}
+	me.kv(t, "put cluster lab -context lab -timeout 1m").expect(t, 0)
+	me.kv(t, "context use -").expect(t, 0)
+	me.prints(t, "admin", "whoami -timeout 1m")
+	me.kv(t, "context add same", secured.address()).expect(t, 0)
+	me.prints(t, "admin", "whoami -timeout 1m")
+	me.kv(t, "context use lab").expect(t, 0)
+	me.prints(t, "lab", "get cluster -timeout 1m")
+	me.kv(t, "context list -o json").expect(t, 0, `"name":"lab","used":true`)
+	me.kv(t, "context use admin@"+secured.address()).expect(t, 0)
+	me.kv(t, "context list -o json").expect(t, 0, `"name":"lab","used":false`)
+}
+
+// TestEmptyHost: kv.service passes an empty -host if HOST is not set.
+func TestEmptyHost(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "n1")
+	kv(t, m.environment(), "node", "-host", "", "-bootstrap").expect(t, 2, "-host is empty")
+	m.start(t, m.environment(), "-host", "", "-host", "127.0.0.1", "-bootstrap")
+	kv(t, nil, "put", "color", "blue", "-addr", m.address(), "-timeout", "1m").expect(t, 0)
+	m.kill(t)
+	m.start(t, m.environment(), "-host", "")
+	kv(t, nil, "get", "color", "-addr", m.address(), "-timeout", "1m").expect(t, 0, "blue")
+}
+
+func TestRepeatedAddressOfAStoppedMember(t *testing.T) {
+	t.Parallel()
+	running, _ := oneNode(t)
+	list := "127.0.0.1:1," + running
+	call(t, "", "put", "a", "1", "-addr", "127.0.0.1:1", "-addr", running).expect(t, 2, "-addr "+list)
+	call(t, "", "put", "a", "1", "-addr", list, "-timeout", "1m").expect(t, 0)
+}
+
 func TestFlagsOfALineEndWithIt(t *testing.T) {
 	t.Parallel()
 	first, _ := oneNode(t)

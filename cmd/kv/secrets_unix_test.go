@@ -12,8 +12,9 @@ import (
 	"testing"
 )
 
-// secretText matches a token, a private key, a file of `kv secret`, and the value that the test stores.
-var secretText = regexp.MustCompile(`kv[mu]1\.\w|PRIVATE KEY|The secret of a kv cluster|hunter2`)
+// secretText matches a token, a private key, a file of `kv secret`, the link to a page, and the value that the test
+// stores.
+var secretText = regexp.MustCompile(`kv[mu]1\.\w|PRIVATE KEY|The secret of a kv cluster|/#\w|hunter2`)
 
 // waysToAdminister is a script for sh with the manual's ways to start and administer a secured cluster. Its umask takes
 // no right away, and all output that it does not redirect is a log.
@@ -51,6 +52,9 @@ kv put billing/password hunter2 -credentials billing.pem
 kv backup - -full >stream.kv
 kv repl -c 'backup - -full > redirected.kv'
 kv backup full.kv -full
+: >replaced.kv
+kv backup replaced.kv -full -force
+kv repl -c web >link.txt
 kv backup -dir backups -keep 7
 kv secret -from data/n1 >kv.secret
 kv secret -from kv.secret >new.secret
@@ -108,7 +112,7 @@ func TestNoSecretReachesOthers(t *testing.T) {
 		}
 		return err
 	}))
-	if want := 13; private != want {
+	if want := 15; private != want {
 		t.Errorf("%d files have a secret, want %d", private, want)
 	}
 }

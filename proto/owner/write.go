@@ -92,14 +92,14 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	}
 	defer temp.Remove()
 	defer f.Close()
-	w := &replacement{namedWriter{f, name}, func() error { return nil }}
+	w := &replacement{namedWriter: namedWriter{f, name}, check: func() error { return nil }}
 	if err := write(w); err != nil {
 		return err
 	}
 	if err := os.Chtimes(f.Name(), o.ModTime, o.ModTime); err != nil {
 		return about(name, err)
 	}
-	if err := inherit(f, name); err != nil && o.SameOwner {
+	if err := inherit(f, name, w.isSecret); err != nil && o.SameOwner {
 		return fmt.Errorf("%s: cannot keep its owner and permissions: %w", name, cause(err))
 	}
 	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
@@ -123,19 +123,32 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 }
 
 // inherit gives f the owner and the permissions of the file that it will replace, if there is one that can be read.
-func inherit(f *os.File, name string) error {
+// A secret takes them only from a file that is private.
+func inherit(f *os.File, name string, isSecret bool) error {
 	old, err := os.Open(name)
 	if err != nil {
 		return nil
 	}
 	defer old.Close()
+	info, err := old.Stat()
+	if err != nil || (isSecret && info.Mode().Perm()&0o077 != 0) {
+		return err
+	}
 	return Copy(f, old)
 }
 
 // replacement writes the new contents of a regular file.
 type replacement struct {
 	namedWriter
-	check func() error
+	check    func() error
+	isSecret bool
+}
+
+// KeepPrivate is for the writer of WriteFile. Others cannot read the new file, even if they could read the old one.
+func KeepPrivate(w io.Writer) {
+	if r, ok := w.(*replacement); ok {
+		r.isSecret = true
+	}
 }
 
 // ReplaceOnlyIf sets a check that runs after the sync, just before the rename. Its error leaves the old file as it is.

@@ -33,6 +33,7 @@ var web = &command.Command{
 		"does. Only browsers on this machine can open it. It ends with the shell.\n" +
 		"On etcd it shows the members and the keys, but no logs, events or messages.",
 	Example: "web",
+	Secret:  func(*command.Parsed) bool { return true }, // whoever has the link can run commands
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
 		if runtime.GOOS == "js" {
 			return nil, errors.New("this tab is the live page; serving one needs the installed kv")

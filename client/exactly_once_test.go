@@ -369,6 +369,8 @@ func TestWriteIsRepeatedOnlyWithItsRequestID(t *testing.T) {
 			switch req := req.(type) {
 			case *kvv1.StatusRequest, *kvv1.MembersRequest:
 				return invoke(ctx, method, req, resp, cc, opts...)
+			case *kvv1.GetRequest: // Revert reads the key first
+				return nil
 			case interface{ GetRequestId() *kvv1.RequestID }:
 				ids = append(ids, proto.CloneOf(req.GetRequestId()))
 			default:

@@ -39,6 +39,22 @@ func ExampleClient_Grant() {
 	// Output: 1m0s [grant/a grant/b] 2
 }
 
+// Whoever may read a key can learn when the key expires.
+func ExampleClient_TimeToLive() {
+	c, ctx, done := exampleClient()
+	defer done()
+	put, err := c.Put(ctx, "ttl/token", nil, client.WithTTL(time.Hour))
+	if err != nil {
+		log.Fatal(err)
+	}
+	lease, err := c.TimeToLive(ctx, put.Lease)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(lease.Remaining.Round(time.Hour))
+	// Output: 1h0m0s
+}
+
 // A tool that copies a cluster gives each lease its old ID and its time to live.
 func ExampleClient_GrantMigrated() {
 	c, ctx, done := exampleClient()

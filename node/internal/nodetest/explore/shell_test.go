@@ -107,8 +107,12 @@ func (s shell) checkFollow(ctx context.Context) []string {
 func (s shell) checkAll(ctx context.Context) (lies []string) {
 	var (
 		events   []told
-		timeline struct{ Spans, Leaders, Gaps []span }
-		why      explanation
+		timeline struct {
+			Spans   []span
+			Leaders []span `json:"led"`
+			Gaps    []span `json:"without_quorum"`
+		}
+		why explanation
 	)
 	if s.ask(ctx, "events -since 1h", &events) {
 		lies = s.witness.past().refuteOrder(events)
@@ -237,7 +241,7 @@ func twoAtOnce(spans []span) (lies []string) {
 
 // explanation is the answer of `why election`.
 type explanation struct {
-	Summary      []string
+	Summary      []string `json:"sentences"`
 	Leader       string
 	Term         uint64
 	LeaderBefore string `json:"leader_before"`

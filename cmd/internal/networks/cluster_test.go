@@ -85,7 +85,7 @@ func (m *machine) follow(token string) {
 	if move != "" {
 		m.setUp("%s", move)
 	}
-	m.start(strings.NewReplacer("HOST", m.ip, "TOKEN", token).Replace(line))
+	m.start(strings.NewReplacer("HOST", m.ip, "=TOKEN", "="+token).Replace(line))
 }
 
 // shellLine returns the command for the shell that the node has recommended. Only a founder is logged in, so the line

@@ -29,19 +29,22 @@ func TestNameOnLoopback(t *testing.T) {
 	})
 }
 
-// A secured founder prints the command for the next member. With -host 0.0.0.0, it cannot know its own address.
+// `kv token` prints the command for the next member. With -host 0.0.0.0, the founder cannot know its own address.
 func TestPrintedJoin(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, true)
 	c.found("-host 0.0.0.0")
 	c.a.expect(`other machines cannot reach the advertised address`)
-	line := strings.Replace(c.a.expect(advisedStart), "HOST", c.b.ip, 1) + " -join-timeout 10m"
+	advisedJoin := func(m *machine) string {
+		line := regexp.MustCompile(`KV_TOKEN=\S+ kv node .*`).FindString(c.a.shell("token -o table"))
+		return strings.Replace(line, "HOST", m.ip, 1) + " -join-timeout 10m"
+	}
+	line := advisedJoin(c.b)
 	c.b.start(line)
 	c.b.expect(`127.0.0.1:8080 means this machine`)
 	c.b.start(strings.Replace(line, "127.0.0.1", c.a.ip, 1))
 	c.a.start(c.b.expect(founderCommand))
-	line = regexp.MustCompile(`kv node .*`).FindString(c.a.shell("token -o table")) + " -join-timeout 10m"
-	c.c.start(strings.Replace(line, "HOST", c.c.ip, 1))
+	c.c.start(advisedJoin(c.c))
 	c.verify()
 }
 

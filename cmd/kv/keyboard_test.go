@@ -4,7 +4,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/playground"
 	"kv/repl/ptytest"
 )
 
@@ -125,18 +123,6 @@ func writeScript(t *testing.T, file, text string) {
 	write := exec.Command("sh", "-c", `cat >"$1" && chmod 700 "$1"`, "sh", file)
 	write.Stdin = strings.NewReader(text)
 	must(t, write.Run())
-}
-
-// oneNode starts a cluster of one node, and returns its address and a client.
-func oneNode(t *testing.T) (string, *client.Client) {
-	t.Helper()
-	cluster, err := playground.Open(context.Background(), playground.Config{Nodes: 1, FreePorts: true})
-	must(t, err)
-	t.Cleanup(func() { cluster.Close() })
-	keys, err := client.Dial(cluster.Addresses(), client.WithTimeout(mostWait))
-	must(t, err)
-	t.Cleanup(func() { keys.Close() })
-	return cluster.Addresses()[0], keys
 }
 
 // command returns a program that runs in the home folder, with the environment of the shell.

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/client"
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
@@ -86,6 +87,18 @@ func sharedCluster(t testing.TB) string {
 	})
 	must(t, shared.err)
 	return strings.Join(shared.cluster.Addresses(), ",")
+}
+
+// oneNode starts a cluster of one node, and returns its address and a client.
+func oneNode(t *testing.T) (string, *client.Client) {
+	t.Helper()
+	cluster, err := playground.Open(context.Background(), playground.Config{Nodes: 1, FreePorts: true})
+	must(t, err)
+	t.Cleanup(func() { cluster.Close() })
+	keys, err := client.Dial(cluster.Addresses(), client.WithTimeout(mostWait))
+	must(t, err)
+	t.Cleanup(func() { keys.Close() })
+	return cluster.Addresses()[0], keys
 }
 
 func must(t testing.TB, err error) {

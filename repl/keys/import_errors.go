@@ -51,7 +51,7 @@ func askToDelete(env *command.Env, old *backup.OldElementsError) error {
 	if old.More {
 		lines = append(lines, "# There are more. The next import shows them.")
 	}
-	return refusal(errors.New("the cluster has list elements that the file lacks, so the import would mix "+
+	return refusal(command.Misuse("the cluster has list elements that the file lacks, so the import would mix "+
 		"the old lists with the new ones. Delete these elements first:"), lines)
 }
 

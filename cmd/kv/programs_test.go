@@ -141,7 +141,8 @@ func testWatchRuns(t *testing.T, address string) {
 	c := dialEtcd(t, []string{address})
 	first, err := c.Put(t.Context(), "runs/$(echo x)", []byte("`echo y`"))
 	must(t, err)
-	put(t, c, "runs/\x00", "a\x00b")
+	binary, err := c.Put(t.Context(), "runs/\x00", []byte("a\x00b")) // other tests write between the two puts
+	must(t, err)
 	put(t, c, "runs/large", strings.Repeat("x", 500_000))
 	put(t, c, "runs/empty", "")
 	must(t, errOf(c.Delete(t.Context(), "runs/empty")))
@@ -157,7 +158,7 @@ func testWatchRuns(t *testing.T, address string) {
 	if r := watch("sh " + script); r.code != 0 || r.out != want {
 		t.Errorf("got %+v, want\n%s", r, want)
 	}
-	second := fmt.Sprint("-from-rev ", first.Revision+1)
+	second := fmt.Sprint("-from-rev ", binary.Revision)
 	watch(`printf %s "$KV_WATCH_VALUE"`).expect(t, 1, "standard input", second)
 	watch(`echo "${KV_WATCH_KEY}"`).expect(t, 1, "$KV_WATCH_KEY_BASE64", second)
 	watch(`echo "$KV_WATCH_KEY_BASE64"`).expect(t, 0)

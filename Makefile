@@ -57,7 +57,7 @@ long: ## run the tests that call testsched.Long or testsched.Size, at their full
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|.*Power(Failure|Cut)Anywhere
-SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/data/keyfile|repl/syntax
+SEQUENTIAL_PACKAGES = proto/fault|internal/pki|internal/textfile|repl/internal/data/keyfile|repl/syntax
 COMPILING = Examples
 RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
@@ -68,7 +68,7 @@ race: ## run the tests with the race detector
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
 RACE_CORE = ./node ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
-	./node/watch ./node/lease ./client ./client/concurrency ./client/internal/route ./proto/mux ./proto/session
+	./node/watch ./node/lease ./client ./client/concurrency ./client/internal/route ./internal/mux ./internal/requestid
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 

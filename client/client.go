@@ -21,10 +21,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client/internal/route"
-	"kv/proto/dial"
+	"kv/internal/dial"
+	"kv/internal/pki"
+	"kv/internal/textfile"
 	"kv/proto/kverr"
-	"kv/proto/pki"
-	"kv/proto/textfile"
 )
 
 // Client talks to one cluster. Its methods are safe for concurrent use. A call ends when its

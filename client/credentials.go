@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"kv/client/internal/route"
+	"kv/internal/pki"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 // Credentials are a certificate, its key, and the CA of a secured cluster.

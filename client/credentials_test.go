@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/pki"
 	"kv/node/auth"
-	"kv/proto/pki"
 )
 
 func TestCheckRenewal(t *testing.T) {

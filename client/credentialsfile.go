@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"kv/client/internal/route"
-	"kv/proto/dial"
+	"kv/internal/dial"
+	"kv/internal/pki"
+	"kv/internal/safefile"
+	"kv/internal/textfile"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/owner"
-	"kv/proto/pki"
-	"kv/proto/textfile"
 )
 
 // advertisedPrefix begins the second line of a file that has learned addresses. That line lists the addresses that
@@ -57,7 +57,7 @@ func (f *credentialsFile) contents() ([]byte, error) {
 	if f.pipe != nil {
 		return f.pipe.Contents()
 	}
-	return owner.ReadFile(f.path)
+	return safefile.ReadFile(f.path)
 }
 
 // get returns the newest credentials. While the file cannot be read, they stay the same.
@@ -193,10 +193,10 @@ func (f *credentialsFile) update(change func(*Credentials) bool) error {
 	if !info.Mode().IsRegular() { // a pipe would take the data and keep nothing
 		return fmt.Errorf("%s is not a regular file", f.path)
 	}
-	return owner.WriteFile(f.path, owner.WriteOptions{ModTime: info.ModTime(), SameOwner: true}, f.write)
+	return safefile.WriteFile(f.path, safefile.WriteOptions{ModTime: info.ModTime(), SameOwner: true}, f.write)
 }
 
-// write writes the new contents of the file to the writer of owner.WriteFile. f.mu is held.
+// write writes the new contents of the file to the writer of safefile.WriteFile. f.mu is held.
 func (f *credentialsFile) write(w io.Writer) error {
 	if replacement, ok := w.(interface{ ReplaceOnlyIf(func() error) }); ok {
 		replacement.ReplaceOnlyIf(f.checkUnchanged)
@@ -211,7 +211,7 @@ func (f *credentialsFile) write(w io.Writer) error {
 
 // checkUnchanged returns an error if the file has changed since it was read: it may hold a new key now. f.mu is held.
 func (f *credentialsFile) checkUnchanged() error {
-	data, err := owner.ReadFile(f.path)
+	data, err := safefile.ReadFile(f.path)
 	if err == nil && !bytes.Equal(data, f.stored) {
 		return fmt.Errorf("another program has changed %s", f.path)
 	}

@@ -24,9 +24,9 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/internal/pki"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 // These tests try each option with each call. Either the call shows something else than without the option, or it fails

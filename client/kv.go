@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"kv/client/internal/route"
+	"kv/internal/mux"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/mux"
 )
 
 // PutResult is the result of Put.

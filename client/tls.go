@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // TLSFiles are the PEM files of a TLS configuration for WithTLS, as for etcd or an external CA.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node/consensus"
 	"kv/node/storage"
-	"kv/proto/words"
 )
 
 // This file says what to do with a data directory that is damaged or has lost a part. The other voters always come

@@ -16,12 +16,12 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/consensus"
 	"kv/node/storage"
 	"kv/node/testsched"
 	"kv/node/transport"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc"
 	grpcstatus "google.golang.org/grpc/status"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/consensus"
 	"kv/node/testsched"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -13,14 +13,14 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
-	"kv/proto/dial"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // bind opens the two listeners of a configuration on free ports of the test's network.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
-	"kv/proto/pki"
 )
 
 // The key decides the server ID. With another key, the log and the vote of n1 would count for another member.

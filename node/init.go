@@ -13,13 +13,13 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/internal/members/peers"
 	"kv/node/internal/secret"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // NewSecret returns the contents of a file for Config.SecretFile, with a new join secret. It keeps the CA of from, which is

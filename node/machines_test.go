@@ -12,10 +12,10 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/internal/memnet"
 	"kv/node/testsched"
-	"kv/proto/dial"
 	"kv/proto/kverr"
 )
 

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/internal/dial"
 	"kv/node/auth"
 	"kv/node/internal/members/peers"
 	"kv/node/internal/members/safeguard"
@@ -22,7 +23,6 @@ import (
 	"kv/node/latency"
 	"kv/node/server"
 	"kv/node/storage"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

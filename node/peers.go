@@ -7,10 +7,10 @@ import (
 	"net"
 	"strconv"
 
+	"kv/internal/words"
 	"kv/node/auth"
 	"kv/node/internal/members/peers"
 	"kv/node/internal/secret"
-	"kv/proto/words"
 )
 
 // peerList returns Peers as all nodes with the same ones have them. c has its defaults.

@@ -14,13 +14,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/dial"
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
 	"kv/node/internal/members/safeguard"
 	"kv/node/storage"
 	"kv/node/transport"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 
+	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/fsm"
 	"kv/node/internal/members/membership"
 	"kv/node/internal/members/safeguard"
 	"kv/node/storage"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // secured decides whether the node belongs to a secured cluster, or will. exposed says that it listens beyond loopback.

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"kv/internal/dial"
 	"kv/node/auth"
 	"kv/node/internal/members/hello"
-	"kv/proto/dial"
 	"kv/proto/kverr"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // lieWarning returns the beginning of the prompt in a playground: which nodes lie, and what damage lies have done, as

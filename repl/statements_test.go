@@ -15,11 +15,11 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/diag"
 	"kv/node/playground"
 	"kv/node/testsched"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 	"kv/repl/script"

@@ -14,7 +14,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 func TestFormat(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/textfile"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/textfile"
 )
 
 // The errors of a Reader wrap one of these, or are those of the file.

@@ -11,7 +11,7 @@ import (
 	"os"
 	"runtime"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 )
 
 // spoolBuffer is how many bytes a spool writes to its file, or reads from it, at a time.
@@ -31,11 +31,11 @@ type entry struct {
 // there is no temporary directory or no space left in it. On Unix the file has no name, so that it is deleted when
 // the process ends. The zero value is an empty spool.
 type spool struct {
-	file     *os.File    // nil until the entries fill the buffer
-	temp     *owner.Temp // of file
-	stored   int64       // bytes in the file
-	tail     []byte      // what follows them
-	inMemory bool        // the file takes no more
+	file     *os.File       // nil until the entries fill the buffer
+	temp     *safefile.Temp // of file
+	stored   int64          // bytes in the file
+	tail     []byte         // what follows them
+	inMemory bool           // the file takes no more
 }
 
 // size returns the position of the next entry.
@@ -56,7 +56,7 @@ func (s *spool) add(e entry) {
 // flush moves the tail to the file. After an error the spool is as it was.
 func (s *spool) flush() error {
 	if s.file == nil {
-		file, temp, err := owner.TempFile("", "kv-keys-")
+		file, temp, err := safefile.TempFile("", "kv-keys-")
 		if err != nil {
 			return err
 		}

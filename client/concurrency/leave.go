@@ -11,9 +11,9 @@ import (
 
 	"kv/client"
 	"kv/client/internal/route"
+	"kv/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/mux"
 )
 
 // A key in a queue lives as long as its session, and holds up all keys behind it. So the key of a call that has given

@@ -12,8 +12,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"kv/internal/words"
 	"kv/node/testsched"
-	"kv/proto/words"
 	"kv/repl"
 	"kv/repl/syntax"
 )

@@ -9,7 +9,7 @@ import (
 
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/command"
 	"kv/repl/print"
 )

@@ -15,9 +15,9 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/testsched"
-	"kv/proto/pki"
 	"kv/repl/command"
 )
 

@@ -24,9 +24,9 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
+	"kv/internal/dial"
 	"kv/node/etcd/etcdtest"
 	"kv/node/playground"
-	"kv/proto/dial"
 	"kv/repl"
 	"kv/repl/command"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/print"
 )
 

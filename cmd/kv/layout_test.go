@@ -228,7 +228,7 @@ var opensSockets = regexp.MustCompile(`^(net\.(Dial.*|Listen|Listen(Config|Packe
 // ownSockets are the files that may use something of opensSockets.
 var ownSockets = map[string][]string{
 	// The operating system's dial.Network.
-	"kv/proto/dial/tcp.go": {"net.Listen", "net.Dialer", "net.DefaultResolver"},
+	"kv/internal/dial/tcp.go": {"net.Listen", "net.Dialer", "net.DefaultResolver"},
 	// They give gRPC a dialer that uses package dial.
 	"kv/client/internal/route/pool.go":                  {"grpc.NewClient"},
 	"kv/node/internal/service/clientport/clientport.go": {"grpc.NewClient"},

@@ -12,7 +12,7 @@ import (
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )

@@ -12,7 +12,7 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/slip"
 	"kv/cmd/kv/internal/target"
-	"kv/proto/sockerr"
+	"kv/internal/dial"
 	"kv/repl/print"
 )
 
@@ -50,7 +50,7 @@ func refusesLocally(address string) bool {
 	if err == nil {
 		_ = conn.Close() // nothing was sent
 	}
-	return sockerr.Refused(err)
+	return dial.IsRefused(err)
 }
 
 // hasCluster reports whether a login, a context or credentials show that the person has a cluster already.

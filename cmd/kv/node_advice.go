@@ -11,10 +11,10 @@ import (
 
 	"kv/cmd/kv/internal/console"
 	"kv/cmd/kv/internal/slip"
+	"kv/internal/safefile"
 	"kv/node"
 	"kv/node/storage"
 	"kv/proto/kverr"
-	"kv/proto/owner"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -64,7 +64,7 @@ func (n *nodeFlags) advises() bool {
 
 // notOpened adds what to do to an error of node.Open.
 func (n *nodeFlags) notOpened(err error) error {
-	err = owner.Explain(err, "data directory "+n.dataDir())
+	err = safefile.Explain(err, "data directory "+n.dataDir())
 	switch {
 	case notifySocket() != "" && errors.Is(err, syscall.EROFS):
 		return kverr.Advise(err, "The unit must allow that directory with ReadWritePaths=. See "+servicesPage+".")

@@ -8,8 +8,8 @@ import (
 	"kv/cmd/kv/internal/console"
 	"kv/cmd/kv/internal/slip"
 	"kv/cmd/kv/internal/target"
+	"kv/internal/words"
 	"kv/node"
-	"kv/proto/words"
 )
 
 // This file has the greetings of `kv node` for a person: what the node is, where its data is, and what to type next.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/console"
+	"kv/internal/words"
 	"kv/node"
-	"kv/proto/words"
 	"kv/repl/command"
 )
 

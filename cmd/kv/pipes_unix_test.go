@@ -21,9 +21,9 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
+	"kv/internal/textfile"
 	"kv/node"
 	"kv/node/testsched"
-	"kv/proto/textfile"
 	"kv/repl/ptytest"
 )
 

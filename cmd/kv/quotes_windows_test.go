@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 func TestAdviceCanBePastedIntoCmd(t *testing.T) {

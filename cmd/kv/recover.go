@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/slip"
+	"kv/internal/safefile"
+	"kv/internal/words"
 	"kv/node"
-	"kv/proto/owner"
-	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -39,7 +39,7 @@ func (s streams) recover() *command.Command {
 				r, err := node.OpenRecovery(ctx, *dir)
 				if err != nil {
 					advisor := slip.New(slip.Line{Place: slip.Place{DataDir: *dir}}, "", nil)
-					return nil, s.nameHolder(advisor, owner.Explain(err, "data directory "+*dir))
+					return nil, s.nameHolder(advisor, safefile.Explain(err, "data directory "+*dir))
 				}
 				defer r.Close()
 				found := survivor{

@@ -5,8 +5,8 @@ import (
 	"flag"
 	"strings"
 
+	"kv/internal/textfile"
 	"kv/node"
-	"kv/proto/textfile"
 	"kv/repl/command"
 )
 

@@ -12,8 +12,8 @@ import (
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
+	"kv/internal/words"
 	"kv/node"
-	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )

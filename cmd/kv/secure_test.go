@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/pki"
 	"kv/node/auth"
-	"kv/proto/pki"
 	"kv/repl/print"
 	"kv/repl/ptytest"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/command"
 )
 

@@ -14,21 +14,21 @@ import (
 	"syscall"
 
 	"kv/cmd/kv/internal/target"
-	"kv/proto/owner"
-	"kv/proto/words"
+	"kv/internal/safefile"
+	"kv/internal/words"
 )
 
 // workspace is the temporary directory of -run and -serve. It does not outlive this process, even after SIGKILL: a
 // script removes it when its input ends. If the script is killed, too, the next playground removes the directory.
 type workspace struct {
 	dir     string
-	temp    *owner.Temp // of dir
+	temp    *safefile.Temp // of dir
 	remover *exec.Cmd
 	alive   io.Closer // the input of the remover
 }
 
 func newWorkspace() (*workspace, error) {
-	temp, err := owner.TempDir("kv-playground-")
+	temp, err := safefile.TempDir("kv-playground-")
 	if err != nil {
 		return nil, fmt.Errorf("create the directory of the playground: %w", err)
 	}
@@ -98,7 +98,7 @@ func wrapEtcdctl(dir string) error {
 
 func isOwnFile(path string) bool {
 	info, err := os.Lstat(path)
-	return err == nil && owner.IsOwn(info)
+	return err == nil && safefile.IsOwn(info)
 }
 
 // shellCommand returns the call that runs the line of -run.

@@ -10,18 +10,18 @@ import (
 	"slices"
 
 	"kv/cmd/kv/internal/target"
-	"kv/proto/owner"
+	"kv/internal/safefile"
 	"kv/repl/command"
 )
 
 // workspace is the temporary directory of -run and -serve. If this process is killed, the next playground removes it.
 type workspace struct {
 	dir  string
-	temp *owner.Temp // of dir
+	temp *safefile.Temp // of dir
 }
 
 func newWorkspace() (*workspace, error) {
-	temp, err := owner.TempDir("kv-playground-")
+	temp, err := safefile.TempDir("kv-playground-")
 	if err != nil {
 		return nil, fmt.Errorf("create the directory of the playground: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // appUser is the user of all clients of a secured cluster.

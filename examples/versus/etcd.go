@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/load"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // faults are the groups that measure a recovery, in this order.

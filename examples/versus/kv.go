@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/load"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // A member that was down while another one joined may have to vote for it, with nobody to ask. So the leader signs an

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // signer is a member with a key and, if it has joined, a chain.

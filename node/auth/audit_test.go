@@ -17,11 +17,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client/backup"
+	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 func TestAudit(t *testing.T) {

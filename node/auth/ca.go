@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"time"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // caYears is the lifetime of a CA. It lasts as long as its cluster.

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 func newClient(t *testing.T, own *pki.Credentials, address string) *client.Client {

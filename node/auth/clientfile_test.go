@@ -18,12 +18,12 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // loginFile adds a user for the keys below app/, logs in at some addresses, and returns the credentials file.

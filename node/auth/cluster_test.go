@@ -20,13 +20,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
 	"kv/node/memdir"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 func TestMain(m *testing.M) {

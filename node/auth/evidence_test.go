@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"kv/internal/pki"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 // guardOf returns the guard of the only member of the cluster c. Its log lacks the entries above 10.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/pki"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 // A member stops if another one shows that its log has forked, or that its cluster was replaced. This file decides whom

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/pki"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // A removed member keeps the CA, its key and its admission. With them it claims that the log of each member has forked,

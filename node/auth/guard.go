@@ -15,13 +15,13 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node/fsm"
 	"kv/node/internal/secret"
 	"kv/node/internal/service/loglimit"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // Config connects a Guard to its node. All fields are required unless they say otherwise.

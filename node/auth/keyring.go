@@ -17,11 +17,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/internal/pki"
+	"kv/internal/textfile"
 	"kv/node/internal/timing/lock"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
-	"kv/proto/textfile"
 )
 
 // Files in the data directory of a secured member.

@@ -17,10 +17,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/proto/kverr"
-	"kv/proto/pki"
-	"kv/proto/sockerr"
 )
 
 // anonymousTimeout is how long a connection without a valid certificate stays open: long enough to log in.
@@ -120,7 +119,7 @@ func (c *conn) shakeHands() error {
 // isAbandoned reports whether a handshake has failed because its connection was closed, as by a probe of the port or by
 // a client that exits.
 func isAbandoned(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || sockerr.Reset(err)
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || dial.IsReset(err)
 }
 
 // identify verifies the peer's certificates. It returns an error if the connection must not be used.

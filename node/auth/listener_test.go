@@ -12,9 +12,9 @@ import (
 
 	"google.golang.org/grpc/peer"
 
+	"kv/internal/pki"
 	"kv/node/internal/secret"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 // pipeListener accepts one end of a pipe.

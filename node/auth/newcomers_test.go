@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // n1 knows n2, and hears from the others that n3 has joined. Then n2 and n3 are removed.

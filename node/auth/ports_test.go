@@ -11,13 +11,13 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
 	"kv/node/testsched"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // exposed is a listener on loopback that reports another address.

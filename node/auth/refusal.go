@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 	"kv/proto/kverr"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/pki"
 	"kv/node/fsm"
 	"kv/node/internal/members/linkcheck"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/pki"
 	"kv/node/fsm"
 	"kv/node/fsm/fsmtest"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // newService returns the service of n1, with its own CA and without Raft.

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"kv/client"
+	"kv/internal/pki"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 func secretOf(token string) string { return token[strings.LastIndex(token, ".")+1:] }

@@ -19,13 +19,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/dial"
 	"kv/node/clock"
 	"kv/node/fsm"
 	"kv/node/internal/timing/beat"
 	"kv/node/internal/timing/slow"
 	"kv/node/storage"
 	"kv/node/transport"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

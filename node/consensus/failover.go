@@ -9,10 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/dial"
 	"kv/node/internal/timing/beat"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/sockerr"
 )
 
 const (
@@ -180,7 +179,7 @@ func refuses(ctx context.Context, tcp *dial.TCP, address string) bool {
 	if err == nil {
 		_ = conn.Close()
 	}
-	return sockerr.Refused(err)
+	return dial.IsRefused(err)
 }
 
 // shouldCampaign reports whether this member should replace the leader: a majority has lost it,

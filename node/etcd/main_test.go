@@ -11,11 +11,11 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/memdir"
 	"kv/node/playground"
 	"kv/node/testsched"
-	"kv/proto/dial"
 )
 
 // These tests cover what others cannot: TestSameAnswers in examples/versus compares answers with those of etcd, and

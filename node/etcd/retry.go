@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/requestid"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/session"
 )
 
 // etcd's clients never repeat a write, and expect the server to wait for a leader. So this member retries for them.
@@ -68,7 +68,7 @@ func call[S any, Req proto.Message, Resp response](ctx context.Context, a *api, 
 // write makes a write exactly once. It sets the field of req by which the store recognizes a repetition.
 func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api, method func(S, context.Context, Req) (Resp, error), req Req, field **kvv1.RequestID) (Resp, error) {
 	var none Resp
-	var id session.ID
+	var id requestid.ID
 	if err := a.beginWrite(ctx, &id); err != nil {
 		return none, err
 	}
@@ -99,7 +99,7 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 	case err == nil:
 		a.noteWrite(resp.GetHeader().GetAppliedIndex())
 		return resp, nil
-	case unknown && !session.IsResult(err):
+	case unknown && !requestid.IsResult(err):
 		return none, kverr.ErrTimeout // etcd's word for an unknown outcome
 	default:
 		return none, err
@@ -144,7 +144,7 @@ func failInterrupted[Resp response](ctx context.Context, a *api, attempt func() 
 }
 
 // beginWrite sets the ID of a new write in this member's own session.
-func (a *api) beginWrite(ctx context.Context, id *session.ID) error {
+func (a *api) beginWrite(ctx context.Context, id *requestid.ID) error {
 	m, err := a.Member()
 	if err != nil {
 		return err

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"kv/internal/words"
 	"kv/node/internal/prefill"
 	"kv/proto/kverr"
-	"kv/proto/words"
 )
 
 // The limits of an Arrangement. A terminal of 80 columns and the page can show such logs.

@@ -19,12 +19,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/internal/safefile"
 	"kv/node"
 	"kv/node/internal/timing/lock"
 	"kv/node/playground/faultnet"
 	"kv/node/storage"
 	"kv/proto/kverr"
-	"kv/proto/owner"
 )
 
 // Ports of the first node; the others count up from them.
@@ -62,8 +62,8 @@ type Config struct {
 type Cluster struct {
 	cfg       Config
 	dir       string
-	temporary *owner.Temp // of dir; nil if the caller has named the directory
-	idPrefix  string      // begins the ID of each cluster of this playground; see Reset
+	temporary *safefile.Temp // of dir; nil if the caller has named the directory
+	idPrefix  string         // begins the ID of each cluster of this playground; see Reset
 	net       *faultnet.Network
 	// ports are the names of the nodes by the addresses of their Raft ports.
 	ports   sync.Map
@@ -90,7 +90,7 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	c.idPrefix = fmt.Sprintf("%08x", rand.Uint32())
 	c.net = faultnet.New(faultnet.Config{Seed: cfg.Seed, Names: c.Names, NameAt: c.nameAt})
 	if c.dir == "" {
-		c.temporary, err = owner.TempDir("kv-playground-")
+		c.temporary, err = safefile.TempDir("kv-playground-")
 		if err != nil {
 			return nil, fmt.Errorf("create the directory of the playground: %w", err)
 		}
@@ -300,7 +300,7 @@ func (c *Cluster) whyNoMemberRuns() error {
 	return errors.Join(failures...)
 }
 
-func removeAll(path string) error { return owner.Retry(func() error { return os.RemoveAll(path) }) }
+func removeAll(path string) error { return safefile.Retry(func() error { return os.RemoveAll(path) }) }
 
 // errClosed is the error of a call that would start a node after Close.
 var errClosed = errors.New("the playground is closed")

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	netdial "kv/internal/dial" // the tests have a function named dial
 	"kv/node"
-	netdial "kv/proto/dial" // the tests have a function named dial
 )
 
 // reservation reserves a port for a node, even while the node does not run. On Linux a bound socket

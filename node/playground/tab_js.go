@@ -6,9 +6,9 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/internal/memnet"
-	"kv/proto/dial"
 )
 
 // The disks of a tab are in memory, so its nodes keep shorter logs than others do.

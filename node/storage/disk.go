@@ -12,10 +12,10 @@ import (
 	"syscall"
 	"time"
 
+	"kv/internal/safefile"
 	"kv/node/internal/nodetest/nosync"
 	"kv/node/internal/timing/slow"
 	"kv/node/latency"
-	"kv/proto/owner"
 )
 
 // OpKind is a kind of change to the disk.
@@ -125,7 +125,7 @@ func (d disk) run(op DiskOp, change func() error) error {
 func (d disk) open(name string) (*os.File, error) { return d.openFile(name, os.O_RDWR) }
 
 func (d disk) openFile(name string, flag int) (f *os.File, err error) {
-	err = owner.Retry(func() error {
+	err = safefile.Retry(func() error {
 		f, err = d.root.OpenFile(d.name(name), flag, 0o600)
 		return err
 	})
@@ -183,13 +183,13 @@ func (d disk) syncNames() error {
 
 func (d disk) rename(from, to string) error {
 	return d.run(DiskOp{Kind: Rename, Path: d.path(from), To: d.path(to)}, func() error {
-		return owner.Retry(func() error { return d.root.Rename(d.name(from), d.name(to)) })
+		return safefile.Retry(func() error { return d.root.Rename(d.name(from), d.name(to)) })
 	})
 }
 
 func (d disk) remove(name string) error {
 	return d.run(DiskOp{Kind: Remove, Path: d.path(name)}, func() error {
-		return owner.Retry(func() error { return d.root.RemoveAll(d.name(name)) })
+		return safefile.Retry(func() error { return d.root.RemoveAll(d.name(name)) })
 	})
 }
 
@@ -209,7 +209,7 @@ func (d disk) mkdir(name string) error {
 }
 
 func (d disk) readFile(name string) (data []byte, err error) {
-	err = owner.Retry(func() error {
+	err = safefile.Retry(func() error {
 		data, err = d.root.ReadFile(d.name(name))
 		return err
 	})

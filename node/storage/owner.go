@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 )
 
 // The data belongs to the owner of FORMAT or, if root creates it, to that of the directory. The process may be another
@@ -24,11 +24,11 @@ func (d *disk) adopt() error {
 		return err
 	}
 	if format, err := d.root.Stat(formatFile); err == nil {
-		d.guest = !owner.IsOwn(format)
+		d.guest = !safefile.IsOwn(format)
 	} else {
-		d.guest = !owner.IsOwn(info) && os.Geteuid() == 0
+		d.guest = !safefile.IsOwn(info) && os.Geteuid() == 0
 	}
-	if !d.guest && owner.IsOwn(info) {
+	if !d.guest && safefile.IsOwn(info) {
 		_ = dir.Chmod(0o700) // a volume may refuse it, and all in it is closed to others anyway
 	}
 	return nil
@@ -52,7 +52,7 @@ func (d disk) giveAway(name string) {
 	}
 	for _, like := range models {
 		if model, err := d.root.Open(like); err == nil {
-			_ = errors.Join(owner.Copy(f, model), model.Close())
+			_ = errors.Join(safefile.Copy(f, model), model.Close())
 			return
 		}
 	}

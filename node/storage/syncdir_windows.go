@@ -6,14 +6,14 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 )
 
 // syncDir makes the names in an open directory durable. Windows flushes only a handle that may write, and opens one on a
 // directory only with FILE_FLAG_BACKUP_SEMANTICS.
 func syncDir(dir *os.File) error {
 	var f *os.File
-	err := owner.Retry(func() (err error) {
+	err := safefile.Retry(func() (err error) {
 		f, err = os.OpenFile(dir.Name(), os.O_RDWR|windows.O_FILE_FLAG_BACKUP_SEMANTICS, 0)
 		if errors.Is(err, windows.ERROR_ACCESS_DENIED) {
 			f, err = openToAddDirectories(dir.Name())

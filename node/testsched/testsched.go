@@ -17,8 +17,8 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/dial"
 	"kv/node/internal/memnet"
-	"kv/proto/dial"
 )
 
 // linger is longer than any goroutine of a stopped node or a closed client sleeps.

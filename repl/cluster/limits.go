@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/command"
 	"kv/repl/print"
 )

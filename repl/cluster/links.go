@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/internal/trouble/links"

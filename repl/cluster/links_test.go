@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/testsched"
-	"kv/proto/dial"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/playground"

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/fault"
-	"kv/proto/words"
 	"kv/repl/internal/trouble/condition"
 )
 

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/storage"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"

@@ -5,7 +5,7 @@ import (
 	"flag"
 	"slices"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 	"kv/repl/internal/lang/signature"
 	"kv/repl/internal/lang/whois"
 )

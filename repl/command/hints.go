@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/internal/lang/paste"
 	"kv/repl/syntax"
 )

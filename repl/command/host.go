@@ -13,8 +13,8 @@ import (
 	"runtime"
 	"strings"
 
-	"kv/proto/owner"
-	"kv/proto/textfile"
+	"kv/internal/safefile"
+	"kv/internal/textfile"
 	"kv/repl/internal/system/hostshell"
 	"kv/repl/internal/system/job"
 )
@@ -62,7 +62,7 @@ func (h *Host) ReadFile(name string) ([]byte, error) {
 	return io.ReadAll(f)
 }
 
-// WriteFile writes all of a file or nothing, as owner.WriteFile does: a new file has mode 0600, and an existing one
+// WriteFile writes all of a file or nothing, as safefile.WriteFile does: a new file has mode 0600, and an existing one
 // keeps its owner and permissions. An existing file is an fs.ErrExist unless replace is set. A pipe or a device such
 // as a terminal holds no data that could be lost, so it needs no replace.
 func (h *Host) WriteFile(name string, replace bool, write func(io.Writer) error) error {
@@ -73,7 +73,7 @@ func (h *Host) WriteFile(name string, replace bool, write func(io.Writer) error)
 	if err == nil && !replace && (info.Mode().IsRegular() || info.Mode().Type() == fs.ModeDevice) { // a disk holds data
 		return fmt.Errorf("%s: %w", name, fs.ErrExist)
 	}
-	return owner.WriteFile(name, owner.WriteOptions{}, write)
+	return safefile.WriteFile(name, safefile.WriteOptions{}, write)
 }
 
 // EnsureDir returns the names of the regular files in a directory, in order. It creates a missing directory, with mode 0700.
@@ -98,7 +98,7 @@ func (h *Host) Remove(name string) error {
 	if h == nil {
 		return errNoHost
 	}
-	return plain(owner.Retry(func() error { return os.Remove(name) }))
+	return plain(safefile.Retry(func() error { return os.Remove(name) }))
 }
 
 // OpenRegular is Open for a file that must not be a pipe or a device, which may block or lose what is read.

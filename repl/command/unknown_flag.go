@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/internal/lang/signature"
 )
 

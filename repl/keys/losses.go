@@ -10,8 +10,8 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/words"
 	"kv/proto/kverr"
-	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/internal/lang/paste"
 	"kv/repl/internal/session/question"

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/proto/fault"
-	"kv/proto/words"
 	"kv/repl/internal/course/lessonfile"
 )
 

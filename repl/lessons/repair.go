@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/node/playground"
-	"kv/proto/words"
 	"kv/repl/command"
 )
 

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 	"kv/repl/internal/system/hostshell"
 )
 
@@ -26,7 +26,7 @@ func (e *Editor) Edit(text []byte) ([]byte, error) { return e.EditFile("", text)
 // edited text. If the editor fails after it has saved another text, EditFile returns both that text and the error: vi
 // ends with exit code 1 after a failed search. Call EditFile between two calls of Read.
 func (e *Editor) EditFile(name string, text []byte) ([]byte, error) {
-	dir, err := owner.TempDir("kv-edit-") // removed with all that the editor leaves in it
+	dir, err := safefile.TempDir("kv-edit-") // removed with all that the editor leaves in it
 	if err != nil {
 		return nil, fmt.Errorf("create temporary directory: %w", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 )
 
 const (
@@ -44,13 +44,13 @@ func openHistory(file string) history {
 
 // shorten deletes the older half of a history file that is too large.
 func shorten(file string) {
-	text, err := owner.ReadFile(file)
+	text, err := safefile.ReadFile(file)
 	if err != nil || len(text) <= maxHistory {
 		return
 	}
 	text = text[len(text)-maxHistory/2:]
 	text = text[bytes.IndexByte(text, '\n')+1:]
-	err = owner.WriteFile(file, owner.WriteOptions{SameOwner: true}, func(w io.Writer) error {
+	err = safefile.WriteFile(file, safefile.WriteOptions{SameOwner: true}, func(w io.Writer) error {
 		_, err := w.Write(text)
 		return err
 	})

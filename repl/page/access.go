@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"kv/proto/sockerr"
+	"kv/internal/dial"
 )
 
 // policy lets the page load its own files only, and lets no other page put it in a frame.
@@ -50,7 +50,7 @@ func listen() ([]net.Listener, error) {
 		if err == nil {
 			return []net.Listener{v4, v6}, nil
 		}
-		if !sockerr.InUse(err) {
+		if !dial.IsInUse(err) {
 			return []net.Listener{v4}, nil
 		}
 		v4.Close()

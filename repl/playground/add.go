@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/fault"
 	"kv/proto/kverr"
-	"kv/proto/words"
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/trouble/condition"

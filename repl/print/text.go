@@ -6,7 +6,7 @@ import (
 
 	"github.com/mattn/go-runewidth"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // Width returns the number of columns that a text takes on a terminal.

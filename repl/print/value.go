@@ -14,7 +14,7 @@ import (
 
 	"github.com/fatih/color"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/syntax"
 )
 

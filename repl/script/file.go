@@ -14,7 +14,7 @@ import (
 
 	"github.com/fatih/color"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 	"kv/repl/internal/lang/advice"
 	"kv/repl/print"
 	"kv/repl/syntax"

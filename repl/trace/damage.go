@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // When a node of a playground lies, Raft's promises may break. The playground finds such damage, and adds it to the

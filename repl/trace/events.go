@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )

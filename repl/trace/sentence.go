@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/words"
 	"kv/repl/print"
 )
 

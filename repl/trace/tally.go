@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"kv/client"
+	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // tally is what the voters have answered to the last request of a candidate. An answer counts as soon as it is given,

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/command"
 	"kv/repl/internal/session/observe"
 	"kv/repl/print"

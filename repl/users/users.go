@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/command"
 	"kv/repl/internal/session/question"
 	"kv/repl/print"

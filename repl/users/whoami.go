@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/command"
 	"kv/repl/print"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
+	"kv/internal/dial"
+	"kv/internal/requestid"
 	"kv/proto/kverr"
-	"kv/proto/session"
-	"kv/proto/sockerr"
 )
 
 // attempts is what the failed attempts at one request have shown. A round asks each address once,
@@ -185,7 +185,7 @@ func (a *attempts) unreachable(text string) *kverr.Error {
 			return kverr.ErrUnreachable.Withf("%s", text[:at]).WithCause(kverr.Advise(rest, advice))
 		}
 	}
-	if len(a.failures) == 1 && sockerr.Refused(cause) {
+	if len(a.failures) == 1 && dial.IsRefused(cause) {
 		return kverr.ErrUnreachable.Withf("%s", text).WithCause(cause)
 	}
 	return kverr.ErrUnreachable.Withf("%s", text)
@@ -253,7 +253,7 @@ func (a *attempts) gaveUp(err error) *kverr.Error {
 // outcome returns the last error e as that of the request. If an earlier attempt may have been
 // successful, it proves nothing that the last one was not.
 func (a *attempts) outcome(e *kverr.Error) *kverr.Error {
-	if !a.unknown || e.Outcome != kverr.NotDone || session.IsResult(e) {
+	if !a.unknown || e.Outcome != kverr.NotDone || requestid.IsResult(e) {
 		return e
 	}
 	return e.Withf("an earlier attempt may have succeeded; the last one failed: %s", e.Text).WithOutcome(kverr.Unknown)

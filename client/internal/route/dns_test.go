@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/test/bufconn"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

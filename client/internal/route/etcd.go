@@ -3,7 +3,7 @@ package route
 import (
 	"context"
 
-	"kv/proto/mux"
+	"kv/internal/mux"
 )
 
 // IsEtcd reports whether the cluster is etcd. It asks the seeds once if none has answered yet.

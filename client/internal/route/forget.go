@@ -1,14 +1,14 @@
 package route
 
 import (
+	"kv/internal/requestid"
 	"kv/proto/kverr"
-	"kv/proto/session"
 )
 
 // Forget lets the next request find out which cluster is at the addresses, as the first one did. Requests in progress
 // make no further attempt: they were meant for the old cluster.
 func (r *Router) Forget() {
-	r.sessions.Store(session.NewTable())
+	r.sessions.Store(requestid.NewTable())
 	r.members.forget()
 	r.pool.endBackoff()
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/mux"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/mux"
+	"kv/internal/requestid"
 	"kv/proto/kverr"
-	"kv/proto/mux"
-	"kv/proto/session"
 )
 
 // A member that has not answered may be paused, or only slow, and the client cannot tell which. So when an attempt has
@@ -145,7 +145,7 @@ func (q *request) patience(others bool, atLeader func() bool) time.Duration {
 // isFinal reports whether the error of one attempt decides a request although other attempts are open.
 func (q *request) isFinal(e *kverr.Error) bool {
 	if q.Kind == Write {
-		return session.IsResult(e)
+		return requestid.IsResult(e)
 	}
 	return decide(q.Kind, e) == giveUp
 }

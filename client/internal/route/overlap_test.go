@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kv/proto/mux"
+	"kv/internal/mux"
 )
 
 func TestLongTimeoutDoesNotDelayTheNextAttempt(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
+	"kv/internal/mux"
 	"kv/proto/kverr"
-	"kv/proto/mux"
 	"kv/proto/wire"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"kv/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/mux"
 )
 
 // The client refuses a node of a release before 0.5.0. Such a node would ignore fields that it does not know, and the

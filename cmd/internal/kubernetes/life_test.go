@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // manualSteps follows the manual from the installation to a recovery, and does wrong what an operator may do wrong.

@@ -22,8 +22,8 @@ import (
 	"strings"
 	"time"
 
-	"kv/proto/pki"
-	"kv/proto/textfile"
+	"kv/internal/pki"
+	"kv/internal/textfile"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"kv/internal/safefile"
 	"kv/node/storage"
-	"kv/proto/owner"
 )
 
 // nameChange is a change of the names in a directory that is not durable: a file was created,
@@ -55,9 +55,11 @@ func (d *Disk) begin(op storage.DiskOp) (ended func(error), err error) {
 	return nothing, nil
 }
 
-func removeAll(path string) error { return owner.Retry(func() error { return os.RemoveAll(path) }) }
+func removeAll(path string) error { return safefile.Retry(func() error { return os.RemoveAll(path) }) }
 
-func rename(from, to string) error { return owner.Retry(func() error { return os.Rename(from, to) }) }
+func rename(from, to string) error {
+	return safefile.Retry(func() error { return os.Rename(from, to) })
+}
 
 // add records a change of names. The result of add drops it if the change failed, and calls then
 // otherwise.

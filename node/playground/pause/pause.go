@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // flushTimeout is how long Pause waits for writes under way. A write that the kernel

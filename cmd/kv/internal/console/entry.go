@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // entry is a record of the log. Its level and its facts decide how it is shown; the wording of its message never does.

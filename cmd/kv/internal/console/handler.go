@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // handler turns the records of slog into the entries of a Console.

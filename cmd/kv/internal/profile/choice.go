@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"kv/proto/pki"
+	"kv/internal/pki"
 )
 
 // Choice returns the current context, or "" if there is none or a login came later. chosen is that of Contexts.Chosen.

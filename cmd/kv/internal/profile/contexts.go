@@ -12,7 +12,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -59,7 +59,7 @@ func ReadContexts() (*Contexts, error) {
 		return nil, err
 	}
 	c := &Contexts{file: file}
-	data, err := owner.ReadFile(c.file)
+	data, err := safefile.ReadFile(c.file)
 	if err != nil && isAbsent(c.file) {
 		return c, nil
 	}
@@ -85,7 +85,7 @@ func (c *Contexts) Find(name string) (Context, error) {
 // ProposeContext for a context that is not chosen. The release with protocol 1 wrote no such file, and the next release
 // ignored contexts, so the user may have forgotten that choice.
 func (c *Contexts) Chosen() (at time.Time, chosen bool, err error) {
-	name, err := owner.ReadFile(c.choiceFile())
+	name, err := safefile.ReadFile(c.choiceFile())
 	if err != nil && isAbsent(c.choiceFile()) {
 		return time.Time{}, false, nil
 	}
@@ -107,7 +107,7 @@ func (c *Contexts) choiceFile() string { return c.file + ".current" }
 // choose makes a context current; "" makes none. The name may end in proposed.
 func (c *Contexts) choose(name string) error {
 	c.Current = strings.TrimSuffix(name, proposed)
-	return owner.WriteFile(c.choiceFile(), owner.WriteOptions{}, func(w io.Writer) error {
+	return safefile.WriteFile(c.choiceFile(), safefile.WriteOptions{}, func(w io.Writer) error {
 		_, err := io.WriteString(w, name)
 		return err
 	})
@@ -201,5 +201,5 @@ func change(edit func(*Contexts) error) error {
 	if err := edit(c); err != nil {
 		return err
 	}
-	return owner.WriteFile(c.file, owner.WriteOptions{}, func(w io.Writer) error { return json.NewEncoder(w).Encode(c) })
+	return safefile.WriteFile(c.file, safefile.WriteOptions{}, func(w io.Writer) error { return json.NewEncoder(w).Encode(c) })
 }

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"kv/proto/owner"
-	"kv/proto/pki"
+	"kv/internal/pki"
+	"kv/internal/safefile"
 	"kv/repl/command"
 )
 
@@ -43,7 +43,7 @@ func MakeLoginDir() (string, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	trial, temp, err := owner.TempFile(dir, ".kv-")
+	trial, temp, err := safefile.TempFile(dir, ".kv-")
 	if err != nil {
 		return "", err
 	}

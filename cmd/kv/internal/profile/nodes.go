@@ -10,7 +10,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 )
 
 // This file tells the user's own nodes on loopback from other users' servers. While such a node listens, it locks a
@@ -58,7 +58,7 @@ func MarkOwnNode(l net.Listener) net.Listener {
 func isOwnPath(path string) bool {
 	dir := filepath.Dir(path)
 	if info, err := os.Stat(dir); err == nil {
-		return owner.IsOwn(info)
+		return safefile.IsOwn(info)
 	}
 	return dir != path && isOwnPath(dir)
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"kv/internal/words"
 	"kv/node"
 	"kv/proto/kverr"
-	"kv/proto/words"
 )
 
 // This file is about the working directory. The default data directory is relative, so a command that is repeated in

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"kv/internal/dial"
 	"kv/node/storage"
 	"kv/proto/kverr"
-	"kv/proto/sockerr"
 )
 
 // This file helps a person to find a node that is in the way, and whose window may be closed.
@@ -24,7 +24,7 @@ func (a *Advisor) NameHolder(err error, startsNode func(args []string) bool) err
 	switch {
 	case errors.Is(err, storage.ErrLocked):
 		remark = a.aboutDirectory(startsNode)
-	case sockerr.InUse(err):
+	case dial.IsInUse(err):
 		remark = a.aboutPort(a.addressInUse(err), startsNode)
 	}
 	if remark == "" {

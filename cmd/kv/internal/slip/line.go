@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node"
 	"kv/node/auth"
-	"kv/proto/words"
 )
 
 // Line is a command that starts a node.

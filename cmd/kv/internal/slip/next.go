@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node"
-	"kv/proto/words"
 )
 
 // This file has what a person needs after a start without a mistake. The node must be open.

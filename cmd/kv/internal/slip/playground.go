@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"syscall"
 
+	"kv/internal/dial"
 	"kv/node/playground"
-	"kv/proto/dial"
 	"kv/proto/kverr"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/dial"
 	"kv/node"
-	"kv/proto/dial"
 )
 
 // This file finds out whether kv listens at a port of this machine. It sends no credentials.

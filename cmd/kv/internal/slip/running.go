@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // This file has the advice for a node that runs, but probably not as it was meant to.

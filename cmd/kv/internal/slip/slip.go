@@ -17,9 +17,9 @@ import (
 	"slices"
 	"strconv"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/storage"
-	"kv/proto/dial"
 )
 
 // Advisor gives advice about one start of a node.

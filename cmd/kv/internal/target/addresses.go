@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // Split returns the words of lists, which commas or spaces separate.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"kv/cmd/kv/internal/profile"
-	"kv/proto/pki"
+	"kv/internal/pki"
 	"kv/repl/command"
 )
 

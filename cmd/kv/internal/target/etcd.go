@@ -14,7 +14,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
-	"kv/proto/dial"
+	"kv/internal/dial"
 	"kv/repl/command"
 )
 

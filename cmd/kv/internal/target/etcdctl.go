@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"kv/proto/owner"
+	"kv/internal/safefile"
 )
 
 // This file has what etcdctl needs when a program of the shell runs it.
@@ -58,7 +58,7 @@ func PlaygroundEnvironment(endpoints string) []string {
 // copies is the directory of the files of certificatesOnly.
 var copies struct {
 	sync.Mutex
-	dir *owner.Temp // nil until it is needed
+	dir *safefile.Temp // nil until it is needed
 }
 
 // certificatesOnly returns a file with the trusted certificates of a PEM file, because etcdctl refuses a CA file that
@@ -94,7 +94,7 @@ func saveCopy(certificates []byte) (path string, err error) {
 	copies.Lock()
 	defer copies.Unlock()
 	if copies.dir == nil {
-		if copies.dir, err = owner.TempDir("kv-ca-"); err != nil {
+		if copies.dir, err = safefile.TempDir("kv-ca-"); err != nil {
 			return "", err
 		}
 	}

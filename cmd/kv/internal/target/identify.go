@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"kv/cmd/kv/internal/profile"
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node/testsched"
-	"kv/proto/dial"
-	"kv/proto/pki"
 	"kv/repl/command"
 )
 

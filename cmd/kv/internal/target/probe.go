@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // defaultTimeout is that of a command without -timeout.

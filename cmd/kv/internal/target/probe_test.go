@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // slowDNS is a network whose names take 10 s to resolve, and lead to a TLS server without a certificate.

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/profile"
-	"kv/proto/dial"
-	"kv/proto/pki"
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/repl/command"
 	"kv/repl/print"
 )

@@ -14,15 +14,15 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/fsm"
 	"kv/node/internal/members/linkcheck"
 	"kv/node/internal/service/clientport"
 	"kv/node/transport"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // Request is a node's request to become a member.

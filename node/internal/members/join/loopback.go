@@ -8,14 +8,14 @@ import (
 	"net"
 	"time"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
+	"kv/internal/words"
 	"kv/node/internal/members/linkcheck"
 	"kv/node/internal/members/membership"
 	"kv/node/transport"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
-	"kv/proto/words"
 )
 
 // A leader with -host 0.0.0.0 and without -advertise tells new nodes that it is at 127.0.0.1. A node on another machine

@@ -9,16 +9,16 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/internal/lineage"
 	"kv/node/internal/members/replica"
 	"kv/node/internal/service/clientport"
 	"kv/node/internal/timing/wait"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // Target finds out whether a member is in the cluster that it was told to join. A member does not join again, so a node

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // lookupWait bounds the lookup of a name that only explains a failure.

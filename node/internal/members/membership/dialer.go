@@ -3,9 +3,9 @@ package membership
 import (
 	"crypto/tls"
 
+	"kv/internal/dial"
 	"kv/node/auth"
 	"kv/node/internal/service/clientport"
-	"kv/proto/dial"
 )
 
 // Dialer reaches the client ports of other nodes.

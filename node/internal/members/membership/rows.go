@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/pki"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // ServerID returns the server ID of a member.

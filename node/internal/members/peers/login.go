@@ -9,9 +9,9 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/pki"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // Login returns new credentials of an admin with a name, who is added if necessary. The token stays on a connection with

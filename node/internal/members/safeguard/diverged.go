@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"kv/internal/words"
 	"kv/node/consensus"
 	"kv/node/internal/timing/lock"
 	"kv/node/storage"
 	"kv/proto/kverr"
-	"kv/proto/words"
 )
 
 // divergedFile marks the data directory of a member that must not serve. The proof came from another member, which may

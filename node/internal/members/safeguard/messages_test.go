@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"kv/internal/words"
 	"kv/node/consensus"
 	"kv/node/storage"
-	"kv/proto/words"
 )
 
 func openDir(t *testing.T, path string) *storage.Dir {

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/internal/dial"
 	"kv/node"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 )
 

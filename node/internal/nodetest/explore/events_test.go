@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/words"
 	"kv/node/diag"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // This file holds each event that a node has recorded against what a witness has seen. Computing takes no virtual time,

@@ -13,7 +13,7 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // Lockers are programs that use package client. Each takes one lock a few times, writes under Held, and unlocks. Their

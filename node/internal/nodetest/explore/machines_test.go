@@ -14,6 +14,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
 	"kv/node/diag"
@@ -21,7 +22,6 @@ import (
 	"kv/node/playground/pause"
 	"kv/node/storage"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // machine is what a node keeps over its processes. run.mu guards the fields that change.

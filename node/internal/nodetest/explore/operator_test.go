@@ -14,11 +14,11 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"kv/internal/dial"
+	"kv/internal/pki"
 	"kv/node"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // The actions of operators. Those that return a bool do what is still missing, wait for the result, and

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // slowDNS is a network whose names take 10 s to resolve, and lead to a server that never answers.

@@ -9,9 +9,9 @@ import (
 	"log/slog"
 	"time"
 
+	"kv/internal/words"
 	"kv/node/diag"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // Config says what to log, and where.

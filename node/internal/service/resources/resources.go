@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 const (

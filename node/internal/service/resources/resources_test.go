@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/pki"
 	"kv/node/testsched"
-	"kv/proto/pki"
 )
 
 func TestFirstCertificateToExpire(t *testing.T) {

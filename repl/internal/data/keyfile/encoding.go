@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/text/encoding/htmlindex"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // ParseEncoding returns the Options.Encoding for the name of an encoding.

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // The libraries for .env expand $x, and report neither lines nor duplicates. So this file has a parser of its own,

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // signatureBytes is how much of a file holds the magic of any foreign format.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"kv/client/backup"
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // Format is a kind of file.

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"kv/client/backup"
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // jsonReader reads JSON token by token, so a file of any size takes little memory. Unlike encoding/json, jsontext

@@ -18,7 +18,7 @@ import (
 	"unicode/utf8"
 
 	"kv/client/backup"
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // The limits of a file.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"unicode/utf8"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // lines stands between a file and a parser that reads ahead. It tells the line of an offset, and ends the file at

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // This file follows java.util.Properties.load. The library for Go, magiconair/properties, reports neither lines nor

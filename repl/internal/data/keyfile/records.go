@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // A record is a JSON object with a key and its value. These programs write them:

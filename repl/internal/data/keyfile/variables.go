@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"kv/client/backup"
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // This file writes keys as variables: .env for shells, Node.js, Docker Compose and python-dotenv, and sh for shells

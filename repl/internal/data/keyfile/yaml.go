@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"kv/proto/textfile"
+	"kv/internal/textfile"
 )
 
 // yamlReader walks the tree of a document. It takes the text of scalars, so `no` and `1.10` are not converted.

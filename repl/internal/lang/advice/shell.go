@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/proto/kverr"
-	"kv/proto/words"
 	"kv/repl/command"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // needsDashes matches the arguments that need "--" before them: what looks like a flag, or like a wildcard.

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/syntax"
 )
 

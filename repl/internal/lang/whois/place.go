@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // place is an address of which a person may have left out the host or the port.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/kverr"
-	"kv/proto/words"
 )
 
 // The words that stand for a member by its role.

@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"kv/client"
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )

@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"strings"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // marker is the first argument of a test binary that plays a filter.

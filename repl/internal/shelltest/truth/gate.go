@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"kv/proto/dial"
+	"kv/internal/dial"
 )
 
 // gate is the network of the shell. As with dropped packets, the data of a shut address arrives when it opens again.

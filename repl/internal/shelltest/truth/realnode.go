@@ -4,9 +4,9 @@ import (
 	"context"
 	"net"
 
+	"kv/internal/dial"
 	"kv/node"
 	"kv/node/diag"
-	"kv/proto/dial"
 )
 
 // likeRealNode takes from the node of a playground what `kv node` does not have. Faults still reach the node.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node/playground"
-	"kv/proto/words"
 )
 
 // This file has the causes of failed requests, and the advice about them.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/dial"
 	"kv/node/playground"
-	"kv/proto/sockerr"
 	"kv/repl/command"
 )
 
@@ -307,7 +307,7 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 		return Untrusted, 0
 	case !f.answers(i) && inContact && !slices.Contains(f.Unconfirmed, m.Name):
 		return Hidden, 0
-	case !f.answers(i) && f.mayHang(leader) && !sockerr.Refused(f.Own[i].Err): // such a leader has not even tried
+	case !f.answers(i) && f.mayHang(leader) && !dial.IsRefused(f.Own[i].Err): // such a leader has not even tried
 		return Silent, 0
 	case !f.answers(i) && hasView && !inContact:
 		return Down, 0

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/words"
 )
 
 // This file explains why a majority that is in contact has no leader.

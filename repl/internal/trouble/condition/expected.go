@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/proto/sockerr"
+	"kv/internal/dial"
 )
 
 // This file is about the members that the leader has not reached only because it has had no time yet. To call them cut
@@ -23,7 +23,7 @@ func (f Facts) isExpected(i int) bool {
 		return false
 	}
 	if own.Err != nil {
-		return m.Awaited && !sockerr.Refused(own.Err)
+		return m.Awaited && !dial.IsRefused(own.Err)
 	}
 	// Loading the data may take long. But afterwards a voter that hears no leader soon becomes a candidate.
 	isFresh := own.Value.Freshness.NeverContacted && own.Value.Role == client.RoleFollower && m.Voter

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"kv/client"
-	"kv/proto/sockerr"
+	"kv/internal/dial"
 )
 
 // This file has what follows from a Condition.
@@ -148,7 +148,7 @@ func (c Condition) Delaying() []Member {
 }
 
 // Refuses reports whether nothing listens at the address of a member.
-func (m Member) Refuses() bool { return sockerr.Refused(m.err) || m.refusesPeers }
+func (m Member) Refuses() bool { return dial.IsRefused(m.err) || m.refusesPeers }
 
 // Names returns the names of members.
 func Names(members []Member) (names []string) {

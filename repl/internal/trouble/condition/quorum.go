@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // Quorum is how many voters a cluster has, and how many of them can work together. It is zero if that is not known.

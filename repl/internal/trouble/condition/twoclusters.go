@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"kv/client"
-	"kv/proto/words"
+	"kv/internal/words"
 )
 
 // This file has the words for a member that another cluster calls, because it takes the member for one of its own.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/node/playground"
-	"kv/proto/words"
 )
 
 // Sentences returns what is wrong with the cluster and what follows from that, or nothing if all is well.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/internal/trouble/condition"
 )
 

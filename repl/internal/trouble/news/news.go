@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/proto/words"
+	"kv/internal/words"
 	"kv/repl/internal/trouble/condition"
 )
 

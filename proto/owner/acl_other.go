@@ -1,7 +1,0 @@
-//go:build unix && !linux
-
-package owner
-
-import "os"
-
-func copyACL(_, _ *os.File) {}

@@ -1,5 +1,0 @@
-//go:build !windows
-
-package owner
-
-func isBusy(error) bool { return false }

@@ -1,9 +1,0 @@
-//go:build !unix && !windows
-
-package owner
-
-import "os"
-
-func hold(*os.File) (*os.File, error) { return nil, nil }
-
-func removeUnlessHeld(string) {}

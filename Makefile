@@ -67,7 +67,7 @@ race: ## run the tests with the race detector
 	$(RACE) -parallel 4 ./cmd/kv
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
-RACE_CORE = ./node ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
+RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/storage ./node/fsm ./node/server \
 	./node/watch ./node/lease ./client ./client/concurrency ./client/internal/route ./internal/mux ./internal/requestid
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
@@ -90,11 +90,11 @@ fuzz: ## run each fuzz target for FUZZTIME=10s
 		done; \
 	done
 
-# node/internal/nodetest/explore/DESIGN.md explains ONLY.
+# node/nodetest/explore/DESIGN.md explains ONLY.
 RUNS ?= 2000
 SEED ?= $(shell date +%s)
 explore: ## interrupt joins, removals and elections at random steps, RUNS=2000 times
-	$(GO) test -timeout 0 ./node/internal/nodetest/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
+	$(GO) test -timeout 0 ./node/nodetest/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
 life: RUNS = 100
 life: ## replace all members of a secured cluster under its clients, in RUNS=100 random orders
@@ -109,7 +109,7 @@ truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what
 # It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.
 chaos: ## check that chaos finds the planted bugs, and none without them. CHAOS_SEEDS=200 for many seeds
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
-	$(GO) test -timeout 0 ./node/internal/nodetest/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
+	$(GO) test -timeout 0 ./node/nodetest/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
 	GO="$(GO)" bash .ci/chaos
 
 STARTS ?= 5

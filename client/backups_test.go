@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -12,13 +12,12 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/client"
-	"kv/node/memdir"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.CollectLess()
 	goleak.VerifyTestMain(closing{m})

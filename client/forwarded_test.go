@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A client reaches only one member, through a forwarded port. It knows which member that is, whoever leads.

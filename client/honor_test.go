@@ -25,7 +25,7 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/internal/pki"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

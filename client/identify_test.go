@@ -16,8 +16,8 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 // ownCluster is a new cluster of one node on the network of a test.

@@ -21,8 +21,8 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"kv/client"
-	"kv/node/playground/slowlink"
-	"kv/node/testsched"
+	"kv/node/nodetest/slowlink"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

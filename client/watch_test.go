@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

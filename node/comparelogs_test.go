@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"kv/node/auth"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

@@ -12,7 +12,7 @@ import (
 
 	"kv/node/diag"
 	"kv/node/fsm"
-	"kv/node/internal/members/membership"
+	"kv/node/members"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -92,7 +92,7 @@ func portsOf(cfg Config) Config {
 
 // validate checks what a user can set.
 func (c Config) validate() error {
-	if err := membership.CheckName(c.Name); err != nil {
+	if err := members.CheckName(c.Name); err != nil {
 		return err
 	}
 	for flag, address := range map[string]string{"-advertise": c.Advertise, "-advertise-raft": c.AdvertiseRaft} {

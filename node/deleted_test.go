@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -10,7 +10,7 @@ import (
 
 	"kv/node"
 	"kv/node/consensus"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

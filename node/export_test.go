@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"kv/node/fsm"
-	"kv/node/internal/members/membership"
+	"kv/node/members"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -20,7 +20,7 @@ func (n *Node) ForwardPut(ctx context.Context, req *kvv1.PutRequest) error {
 }
 
 // Newcomers returns the part of a member that asks the others who the members are.
-func (n *Node) Newcomers() *membership.Newcomers { return n.member.Load().newcomers }
+func (n *Node) Newcomers() *members.Newcomers { return n.member.Load().newcomers }
 
 // BeginRemoval has the leader delete a member's row, which is the first step of a removal.
 func (n *Node) BeginRemoval(ctx context.Context, name string) error {

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/pause"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

@@ -16,7 +16,7 @@ import (
 	"kv/internal/dial"
 	"kv/node"
 	"kv/node/consensus"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -16,8 +16,8 @@ import (
 	"kv/internal/dial"
 	"kv/internal/pki"
 	"kv/node/auth"
-	"kv/node/internal/members/peers"
-	"kv/node/internal/secret"
+	"kv/node/members/peers"
+
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -29,20 +29,20 @@ func NewSecret(from string, externalCA bool) ([]byte, error) {
 	case from != "" && externalCA:
 		return nil, errors.New("-external-ca excludes -from: with an external CA there is nothing to keep")
 	case externalCA:
-		return secret.New(nil), nil
+		return auth.NewSecret(nil), nil
 	case from == "":
 		ca, err := auth.NewCA(DefaultCluster, time.Now())
 		if err != nil {
 			return nil, err
 		}
-		return secret.New(ca.Encode()), nil
+		return auth.NewSecret(ca.Encode()), nil
 	}
 	if info, err := os.Stat(from); err != nil || !info.IsDir() {
-		old, err := secret.Read(from)
+		old, err := auth.ReadSecret(from)
 		if err != nil {
 			return nil, fmt.Errorf("%w; -from also takes the data directory of a member", err)
 		}
-		return secret.New(old.CA), nil
+		return auth.NewSecret(old.CA), nil
 	}
 	data, err := os.ReadFile(filepath.Join(from, auth.CAFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -55,13 +55,13 @@ func NewSecret(from string, externalCA bool) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return secret.New(ca.Encode()), nil
+	return auth.NewSecret(ca.Encode()), nil
 }
 
 // SecretTLS returns the configuration for client.WithTLS with which the holder of a Config.SecretFile is an admin, at nodes that
 // run with that file.
 func SecretTLS(file string) (*tls.Config, error) {
-	s, err := secret.Read(file)
+	s, err := auth.ReadSecret(file)
 	return s.ClientTLS(), err
 }
 
@@ -110,7 +110,7 @@ func (i Init) Run(ctx context.Context) (_ *Initialized, err error) {
 		return nil, kverr.ErrInvalid.Withf("no address of a node")
 	}
 	if i.SecretFile != "" {
-		if run.Secret, err = secret.Read(i.SecretFile); err != nil {
+		if run.Secret, err = auth.ReadSecret(i.SecretFile); err != nil {
 			return nil, err
 		}
 	}
@@ -125,7 +125,7 @@ func (i Init) Run(ctx context.Context) (_ *Initialized, err error) {
 }
 
 // hasOtherCA reports whether a secret has a CA, and a fingerprint is that of another one.
-func hasOtherCA(s *secret.Secret, fingerprint string) bool {
+func hasOtherCA(s *auth.Secret, fingerprint string) bool {
 	if s == nil || fingerprint == "" {
 		return false
 	}

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultdisk"
 	"kv/node/storage"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"kv/node/internal/members/join"
-	"kv/node/internal/members/membership"
+	"kv/node/members"
+	"kv/node/members/join"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -92,7 +92,7 @@ func (n *Node) adopt(cluster join.Cluster) error {
 	id.ClusterID, id.ClusterName = cluster.ID, cluster.Name
 	id.Migrated, id.Founding, id.Founders = cluster.Migrated, cluster.Founding, cluster.Founders
 	for _, m := range cluster.Members {
-		id.SeedPeers = append(id.SeedPeers, storage.Peer{ID: membership.ServerID(m), Address: m.GetRaftAddress()})
+		id.SeedPeers = append(id.SeedPeers, storage.Peer{ID: members.ServerID(m), Address: m.GetRaftAddress()})
 	}
 	if cluster.Backup != nil {
 		if err := n.seed(id, cluster.Backup); err != nil {
@@ -118,9 +118,9 @@ func (n *Node) adopt(cluster join.Cluster) error {
 //
 // The list of members may be from before the join. If it is from after the join, the leader has cleared the addresses
 // of a displaced member.
-func (n *Node) warnOfDisplaced(members []*kvv1.Member) {
+func (n *Node) warnOfDisplaced(rows []*kvv1.Member) {
 	own := []string{n.self.GetRaftAddress(), n.self.GetKvAddress()}
-	for _, m := range members {
+	for _, m := range rows {
 		name := m.GetName()
 		isCleared := m.GetRaftAddress() == ""
 		isTaken := slices.Contains(own, m.GetRaftAddress()) || slices.Contains(own, m.GetKvAddress())

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

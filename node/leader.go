@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"kv/node/internal/timing/beat"
-	"kv/node/internal/timing/wait"
+	"kv/internal/wait"
+	"kv/node/clock"
 )
 
 // lead runs while this member leads, after it has applied all entries of earlier terms. ctx ends with its
@@ -33,7 +33,7 @@ func (m *member) lead(ctx context.Context) {
 		if err := m.updateCluster(ctx); err != nil {
 			m.cfg.Logger.Debug("cannot update the version or the limits of the cluster", "error", err)
 		}
-		if !wait.Sleep(ctx, beat.Until(m.cfg.HeartbeatTimeout/4)) {
+		if !wait.Sleep(ctx, clock.UntilBeat(m.cfg.HeartbeatTimeout/4)) {
 			return
 		}
 	}

@@ -7,27 +7,27 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
-// clock is a clock that only forward advances.
-type clock struct {
+// manualClock is a clock that only forward advances.
+type manualClock struct {
 	mu  sync.Mutex
 	now time.Time // guarded by mu
 }
 
-func newClock() *clock { return &clock{now: time.Unix(0, 0)} }
+func newClock() *manualClock { return &manualClock{now: time.Unix(0, 0)} }
 
-func (c *clock) Now() time.Time {
+func (c *manualClock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
 }
 
-func (c *clock) forward(d time.Duration) {
+func (c *manualClock) forward(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
@@ -52,7 +52,7 @@ func keepAlive(ctx context.Context, t *testing.T, n *node.Node, lease uint64) er
 }
 
 // await lets the clock run while it waits: a leader that has stalled, or is new, gives leases a few seconds more.
-func (c *clock) await(ctx context.Context, t *testing.T, what string, cond func() bool) {
+func (c *manualClock) await(ctx context.Context, t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	last := time.Now()
 	await(ctx, t, what, func() bool {
@@ -62,7 +62,7 @@ func (c *clock) await(ctx context.Context, t *testing.T, what string, cond func(
 	})
 }
 
-func (c *clock) awaitDeleted(ctx context.Context, t *testing.T, n *node.Node, key string) {
+func (c *manualClock) awaitDeleted(ctx context.Context, t *testing.T, n *node.Node, key string) {
 	t.Helper()
 	c.await(ctx, t, "the deletion of "+key, func() bool { _, there := get(ctx, t, n, key); return !there })
 }
@@ -158,7 +158,7 @@ func TestDeposedLeaderExpiresNoLease(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)
 		var mu sync.Mutex
-		clocks := map[string]*clock{}
+		clocks := map[string]*manualClock{}
 		c := newCluster(ctx, t, func(cfg *node.Config) {
 			mu.Lock()
 			defer mu.Unlock()

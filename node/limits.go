@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
+	"kv/node/admin"
 	"kv/node/compactor"
 	"kv/node/fsm"
-	"kv/node/internal/service/admin"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"slices"
 
+	"kv/internal/wait"
 	"kv/node/consensus"
-	"kv/node/internal/members/linkcheck"
-	"kv/node/internal/timing/wait"
+	"kv/node/portcheck"
 	"kv/proto/kverr"
 )
 
@@ -48,7 +48,7 @@ func (n *Node) notCalled(kind *kverr.Error) *kverr.Error {
 	case !exposed(n.plainRaft):
 		advice = fmt.Sprintf("This node listens only on %s. If the leader is on another machine, "+
 			"start this node with -host and the IP address of this machine.", listens)
-	case linkcheck.OnLoopback(n.RaftAddress()):
+	case portcheck.OnLoopback(n.RaftAddress()):
 		advice = "If the leader is on another machine, start this node with -advertise and the address of this machine."
 	}
 	return kind.Withf("joined cluster %q, but the leader has not reached the Raft port of this node at %s",

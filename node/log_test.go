@@ -23,10 +23,10 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/node"
-	"kv/node/internal/memnet"
+	"kv/node/nodetest/testsched"
+	"kv/node/playground/memnet"
 	"kv/node/playground/pause"
 	"kv/node/storage"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

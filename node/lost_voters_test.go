@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // This file checks that kv recover heeds each voter that a damaged directory names, and still recovers an only member.

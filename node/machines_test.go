@@ -14,8 +14,8 @@ import (
 
 	"kv/internal/dial"
 	"kv/node"
-	"kv/node/internal/memnet"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
+	"kv/node/playground/memnet"
 	"kv/proto/kverr"
 )
 

@@ -3,12 +3,11 @@ package node_test
 import (
 	"testing"
 
-	"kv/node/memdir"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.Spread()
 	testsched.CollectLess()

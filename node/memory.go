@@ -3,9 +3,9 @@ package node
 import (
 	"cmp"
 
-	"kv/node/internal/service/admin"
-	"kv/node/internal/service/bounds"
-	"kv/node/internal/timing/wait"
+	"kv/internal/wait"
+	"kv/node/admin"
+	"kv/node/bounds"
 )
 
 // defaultHistoryBytes returns the size of the history that nobody has chosen: 256 MiB, or an eighth of a small memory.

@@ -12,7 +12,7 @@ import (
 
 	"kv/node"
 	"kv/node/fsm"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

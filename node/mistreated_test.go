@@ -14,8 +14,8 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

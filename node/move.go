@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"kv/node/internal/timing/wait"
+	"kv/internal/wait"
 	"kv/node/storage"
 )
 

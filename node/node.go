@@ -13,15 +13,14 @@ import (
 	"time"
 
 	"kv/internal/dial"
+	"kv/node/admin"
 	"kv/node/auth"
-	"kv/node/internal/members/peers"
-	"kv/node/internal/members/safeguard"
-	"kv/node/internal/service/admin"
-	"kv/node/internal/service/backups"
-	"kv/node/internal/service/resources"
-	"kv/node/internal/timing/lock"
-	"kv/node/latency"
+	"kv/node/members/peers"
+	"kv/node/members/safeguard"
+
+	"kv/internal/wait"
 	"kv/node/server"
+	"kv/node/speed"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -45,24 +44,24 @@ type Node struct {
 	server       *server.Server
 	cluster      *admin.Service
 	raftListener net.Listener
-	plainRaft    net.Listener      // raftListener without TLS and injected faults
-	syncs        latency.Histogram // of the log and the vote
-	monitor      *resources.Monitor
-	lastBackup   *backups.Record
+	plainRaft    net.Listener    // raftListener without TLS and injected faults
+	syncs        speed.Histogram // of the log and the vote
+	monitor      *admin.Monitor
+	lastBackup   *admin.BackupRecord
 	stopLog      func() // logs the last events
 
-	joining      lock.Mutex    // one join at a time
+	joining      wait.Mutex    // one join at a time
 	stopRefusing func()        // guarded by joining; see refuseCalls
 	joined       chan struct{} // closed when the node has a member
 	member       atomic.Pointer[member]
 
-	changing lock.Mutex // see changeIdentity
+	changing wait.Mutex // see changeIdentity
 
 	mu  sync.Mutex
 	id  storage.Identity // guarded by mu
 	err error            // guarded by mu; see Err
 
-	ending lock.Once
+	ending wait.Once
 	ended  chan struct{} // see Done
 	done   func()        // closes ended; may be called again
 	loops  sync.WaitGroup

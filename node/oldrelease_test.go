@@ -19,7 +19,7 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // expectOthers checks which other clusters some nodes report, each given by one of its nodes.

@@ -9,14 +9,14 @@ import (
 	"kv/node/consensus"
 	"kv/node/diag"
 	"kv/node/fsm"
-	"kv/node/internal/members/join"
-	"kv/node/internal/members/membership"
-	"kv/node/internal/members/peers"
-	"kv/node/internal/members/replica"
-	"kv/node/internal/members/safeguard"
-	"kv/node/internal/service/forward"
+	"kv/node/members"
+	"kv/node/members/join"
+	"kv/node/members/peers"
+
 	"kv/node/lease"
+	"kv/node/members/safeguard"
 	"kv/node/server"
+
 	"kv/node/storage"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
@@ -31,19 +31,19 @@ type member struct {
 	lastIndexAtStart uint64 // of the log
 	machine          *fsm.Machine
 	consensus        *consensus.Consensus
-	replica          *replica.Replica
+	replica          *members.Replica
 	recorder         *diag.Recorder
 	files            *safeguard.Files
 	forks            *safeguard.Forks
 	mark             *safeguard.Mark
-	forwarder        *forward.Forwarder
+	forwarder        *server.Forwarder
 
-	roster       *membership.Roster
-	manager      *membership.Manager
-	registration *membership.Registration
+	roster       *members.Roster
+	manager      *members.Manager
+	registration *members.Registration
 	target       *join.Target
-	newcomers    *membership.Newcomers
-	version      *membership.VersionGate
+	newcomers    *members.Newcomers
+	version      *members.VersionGate
 	peers        *peers.Peers
 	opening      *peers.Opening
 

@@ -9,8 +9,7 @@ import (
 
 	"kv/internal/words"
 	"kv/node/auth"
-	"kv/node/internal/members/peers"
-	"kv/node/internal/secret"
+	"kv/node/members/peers"
 )
 
 // peerList returns Peers as all nodes with the same ones have them. c has its defaults.
@@ -40,11 +39,11 @@ func (c Config) checkPeers() error {
 }
 
 // readSecret reads SecretFile. It returns nil if there is none. c has its defaults.
-func (c Config) readSecret() (*secret.Secret, error) {
+func (c Config) readSecret() (*auth.Secret, error) {
 	if c.SecretFile == "" {
 		return nil, nil
 	}
-	s, err := secret.Read(c.SecretFile)
+	s, err := auth.ReadSecret(c.SecretFile)
 	switch external := c.TLS != (TLSFiles{}); {
 	case err != nil:
 		return nil, err
@@ -58,7 +57,7 @@ func (c Config) readSecret() (*secret.Secret, error) {
 }
 
 // adoptCA gives a node without a cluster the CA of its secret, and checks that a member has that CA.
-func (c Config) adoptCA(s *secret.Secret, keyring *auth.Keyring, isMember bool) error {
+func (c Config) adoptCA(s *auth.Secret, keyring *auth.Keyring, isMember bool) error {
 	if s == nil || s.CA == nil {
 		return nil
 	}

@@ -18,7 +18,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
-	"kv/node/internal/members/safeguard"
+	"kv/node/members/safeguard"
 	"kv/node/storage"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"

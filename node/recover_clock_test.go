@@ -8,7 +8,7 @@ import (
 
 	"kv/node"
 	"kv/node/fsm"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // Two copies of a directory are recovered one after the other. A member that joins gets the same revision.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

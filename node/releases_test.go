@@ -31,8 +31,8 @@ import (
 	"kv/client/backup"
 	"kv/node"
 	"kv/node/fsm"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

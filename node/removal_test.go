@@ -11,7 +11,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/node/auth"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

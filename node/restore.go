@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"kv/node/consensus"
-	"kv/node/internal/members/join"
-	"kv/node/internal/members/membership"
+	"kv/node/members"
+	"kv/node/members/join"
 	"kv/node/storage"
 )
 
@@ -25,7 +25,7 @@ func (n *Node) seed(id storage.Identity, backup *join.Backup) error {
 	if err != nil {
 		return err
 	}
-	err = consensus.Seed(stores, membership.ServerID(n.self), n.self.GetRaftAddress(), backup.State)
+	err = consensus.Seed(stores, members.ServerID(n.self), n.self.GetRaftAddress(), backup.State)
 	backup.State = nil // the member loads its own
 	if err := errors.Join(err, stores.Close()); err != nil {
 		return err

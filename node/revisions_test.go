@@ -11,8 +11,8 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/fsm"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 // The survivor lacks writes that clients have seen.

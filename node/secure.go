@@ -12,8 +12,8 @@ import (
 	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/node/fsm"
-	"kv/node/internal/members/membership"
-	"kv/node/internal/members/safeguard"
+	"kv/node/members"
+	"kv/node/members/safeguard"
 	"kv/node/storage"
 	"kv/proto/kverr"
 )
@@ -90,7 +90,7 @@ func (n *Node) openGuard() error {
 			return users
 		},
 		Members: func() []string {
-			ids := []string{membership.ServerID(n.self)}
+			ids := []string{members.ServerID(n.self)}
 			if m := n.member.Load(); m != nil {
 				for _, s := range m.roster.Peers() {
 					ids = append(ids, s.ID)

@@ -12,9 +12,9 @@ import (
 
 	"kv/node"
 	"kv/node/fsm"
+	"kv/node/nodetest/testsched"
 	"kv/node/server"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

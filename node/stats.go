@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kv/node/fsm"
-	"kv/node/latency"
+	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -23,7 +23,7 @@ type Stats struct {
 	// Replacements is the number of members that returned without their data, and that the node replaced as the leader.
 	Replacements uint64
 	// Syncs has the fsyncs of Raft's log and vote, and Writes the writes that the node has completed as the leader.
-	Syncs, Writes *latency.Histogram
+	Syncs, Writes *speed.Histogram
 	// Failures has the numbers of clients' requests that failed, by kverr.Error.Reason.
 	Failures map[string]uint64
 	// Connections is the number of connections to the client port.

@@ -5,7 +5,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A voter that has just died has as long a log as the others, and has answered lately.

@@ -14,7 +14,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

@@ -14,7 +14,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/node/auth"
-	"kv/node/internal/members/hello"
+	"kv/node/transport"
 	"kv/proto/kverr"
 )
 
@@ -64,7 +64,7 @@ type refusedHandshake struct {
 // ServerHandshake implements credentials.TransportCredentials.
 func (h refusedHandshake) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	err := tls.Server(c, &tls.Config{GetConfigForClient: func(info *tls.ClientHelloInfo) (*tls.Config, error) {
-		cluster, _ := hello.Addressee(info)
+		cluster, _ := transport.HelloAddressee(info)
 		h.called(cluster)
 		if dial.WantsClientPort(info) {
 			return nil, auth.Refuse(c, h.refusal, kverr.ErrWaiting)

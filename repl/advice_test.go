@@ -11,8 +11,8 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/internal/trouble/condition"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"

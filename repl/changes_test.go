@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/session/changes"
 	"kv/repl/internal/shelltest/transcript"
 )

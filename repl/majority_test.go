@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/course/slowmotion"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
-	"kv/node/testsched"
 	"kv/repl/print"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/internal/shelltest/truth"
 	"kv/repl/print"
 	"kv/repl/script"

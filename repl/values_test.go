@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A value that is wider than the terminal gets no line break, so that it can be copied.

@@ -7,8 +7,8 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"

@@ -14,7 +14,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/kverr"
 )
 

@@ -16,13 +16,12 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
-	"kv/node/memdir"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.Spread()
 	testsched.CollectLess()

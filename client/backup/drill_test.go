@@ -17,7 +17,7 @@ import (
 	"kv/client/backup"
 	"kv/client/concurrency"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // Two services share three secured nodes. One is damaged, and its own user restores it from the backup of all keys,

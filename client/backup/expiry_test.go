@@ -15,7 +15,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/client/concurrency"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -12,8 +12,8 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/client/concurrency"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 // single returns the client of a new cluster with one node. The source of a migration may be kv, too.

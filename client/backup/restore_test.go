@@ -22,8 +22,8 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
-	"kv/node/etcd/etcdtest"
-	"kv/node/testsched"
+	"kv/client/etcdtest"
+	"kv/node/nodetest/testsched"
 )
 
 // meddler is a Store whose transactions pass through a function, if they write.

@@ -17,9 +17,9 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/node"
-	"kv/node/memdir"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
+
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -28,7 +28,7 @@ import (
 var cluster *playground.Cluster
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.Spread()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

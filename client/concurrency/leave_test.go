@@ -16,8 +16,8 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/client/etcdtest"
 	"kv/node"
-	"kv/node/etcd/etcdtest"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

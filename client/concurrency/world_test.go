@@ -16,8 +16,8 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 // world is a real cluster in virtual time. Its clients use either kv's API or etcd's.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/load"
 )

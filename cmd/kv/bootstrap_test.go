@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 )
 
 // TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by the system's

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"kv/internal/words"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl"
 	"kv/repl/syntax"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // TestTabInSubstitutions presses Tab within backquotes, which remove one level of quoting, and within $(…).

@@ -17,7 +17,7 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/internal/pki"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 )
 

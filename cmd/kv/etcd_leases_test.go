@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"kv/node/etcd/etcdtest"
+	"kv/client/etcdtest"
 )
 
 // A user who may only write the keys of a lease can revoke it, but cannot learn their number.

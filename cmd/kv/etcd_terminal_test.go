@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"kv/node/etcd/etcdtest"
+	"kv/client/etcdtest"
 	"kv/repl/ptytest"
 )
 

@@ -23,9 +23,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/client"
+	"kv/client/etcdtest"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/dial"
-	"kv/node/etcd/etcdtest"
 	"kv/node/playground"
 	"kv/repl"
 	"kv/repl/command"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // examples are the programs in examples/, with patterns of all that they print.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/creack/pty"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/ptytest"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl"
 )
 

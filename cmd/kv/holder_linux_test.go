@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/ptytest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A job that has only the secret makes a backup. After the loss of the data directory, a user's credentials work again.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // daemonJob starts a process in a session of its own, which prints "daemon" and its ID.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // playgroundLines run in one playground, one after the other.

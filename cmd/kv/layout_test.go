@@ -27,7 +27,7 @@ var layers = map[string][]string{
 
 // exceptions are the imports that go against the layers.
 var exceptions = map[string]string{
-	"kv/node/etcd/etcdtest": "kv/client", // it serves tests of the client and the shell
+	"kv/client/etcdtest": "kv/client", // it serves tests of the client and the shell
 }
 
 // These packages start nodes for the tests of the shell.
@@ -40,8 +40,8 @@ var restrictions = []struct {
 	reason    string
 }{
 	{"github.com/hashicorp/raft", []string{
-		"kv/node/consensus", "kv/node/internal/replication", "kv/node/transport", "kv/node/storage", "kv/node/fsm/...", "kv/node/diag",
-		"kv/node/internal/prefill",
+		"kv/node/consensus", "kv/node/replication", "kv/node/transport", "kv/node/storage", "kv/node/fsm/...", "kv/node/diag",
+		"kv/node/playground",
 	}, "only these packages have to know the library's traps"},
 	{"google.golang.org/grpc/...",
 		[]string{"kv/proto/...", "kv/client/...", "kv/node/...", "kv/repl/load", transcripts, truth},
@@ -56,11 +56,11 @@ var restrictions = []struct {
 		"the parts of a member do not know the whole"},
 	{"kv/node/consensus", []string{"kv/node", "kv/node/internal/...", "kv/node/server", "kv/node/diag"},
 		"other parts get what they need of Raft as an argument"},
-	{"kv/node/internal/nodetest/nosync", []string{"kv/node/storage", "kv/node/testsched"},
+	{"kv/node/storage/nosync", []string{"kv/node/storage", "kv/node/nodetest/testsched"},
 		"only a test may turn syncs off"},
-	{"kv/node/internal/nodetest/...", []string{"kv/node/storage", "kv/node/testsched"}, "it is support for tests"},
+	{"kv/node/internal/nodetest/...", []string{"kv/node/storage", "kv/node/nodetest/testsched"}, "it is support for tests"},
 	{"kv/repl/internal/shelltest/...", []string{"kv/repl/internal/shelltest/..."}, "it is support for tests"},
-	{"kv/node/testsched", []string{transcripts, truth},
+	{"kv/node/nodetest/testsched", []string{transcripts, truth},
 		"the clusters of other programs, also those of kvtest, sync and run in real time"},
 	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
 	{"kv/node/playground/...", []string{"kv/node/playground/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
@@ -73,8 +73,8 @@ var restrictions = []struct {
 // pure has the packages that must stay small, each with all that it may import of the project.
 var pure = map[string][]string{
 	"kv/node/fsm": {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
-	"kv/node/internal/replication": {
-		"kv/node/clock", "kv/node/internal/timing/lock", "kv/node/internal/timing/pace", "kv/node/internal/timing/slow",
+	"kv/node/replication": {
+		"kv/node/clock", "kv/internal/wait", "kv/node/speed", "kv/node/speed",
 		"kv/proto/kv/v1", "kv/proto/kverr",
 	},
 	"kv/repl/line": {"kv/proto/...", "kv/repl/internal/system/hostshell"},
@@ -159,7 +159,7 @@ func TestInternalTestSupportIsKnownByItsPath(t *testing.T) {
 	t.Parallel()
 	all := packages(t)
 	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
-	product := append(program.Deps, "kv/node/internal/memnet") // the playground in a browser tab runs on memnet
+	product := append(program.Deps, "kv/node/playground/memnet") // the playground in a browser tab runs on memnet
 	for _, p := range all {
 		isInternal := within(p.ImportPath, "kv/node/internal/...", "kv/repl/internal/...")
 		isSupport := within(p.ImportPath, "kv/node/internal/nodetest/...", "kv/repl/internal/shelltest/...")
@@ -230,9 +230,9 @@ var ownSockets = map[string][]string{
 	// The operating system's dial.Network.
 	"kv/internal/dial/tcp.go": {"net.Listen", "net.Dialer", "net.DefaultResolver"},
 	// They give gRPC a dialer that uses package dial.
-	"kv/client/internal/route/pool.go":                  {"grpc.NewClient"},
-	"kv/node/internal/service/clientport/clientport.go": {"grpc.NewClient"},
-	"kv/node/transport/conn.go":                         {"grpc.NewClient"},
+	"kv/client/internal/route/pool.go": {"grpc.NewClient"},
+	"kv/node/portcheck/clientport.go":  {"grpc.NewClient"},
+	"kv/node/transport/conn.go":        {"grpc.NewClient"},
 	// Its connection is in memory.
 	"kv/node/server/relay.go": {"http.Transport"},
 	// A playground reserves real ports unless it has a dial.Network.
@@ -240,8 +240,8 @@ var ownSockets = map[string][]string{
 	"kv/node/playground/bindport_linux.go": {"unix.Socket"},
 	"kv/node/playground/bindport_other.go": {"net.Listen"},
 	// They serve tests of real processes.
-	"kv/node/playground/slowlink/slowlink.go": {"net.Listen", "net.Dial"},
-	"kv/node/etcd/etcdtest/etcdtest.go":       {"net.Listen"},
+	"kv/node/nodetest/slowlink/slowlink.go": {"net.Listen", "net.Dial"},
+	"kv/client/etcdtest/etcdtest.go":        {"net.Listen"},
 }
 
 // TestSocketsComeFromDial: in a test with a network in memory, any other socket would reach a real port.
@@ -273,7 +273,7 @@ func TestProgramHasNoTestCode(t *testing.T) {
 	t.Parallel()
 	all := packages(t)
 	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
-	for _, path := range []string{"kv/node/internal/memnet", "kv/node/testsched", "testing/synctest"} {
+	for _, path := range []string{"kv/node/playground/memnet", "kv/node/nodetest/testsched", "testing/synctest"} {
 		if slices.Contains(program.Deps, path) {
 			t.Errorf("the program imports %s", path)
 		}

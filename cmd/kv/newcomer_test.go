@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/ptytest"
 )
 

@@ -23,7 +23,7 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/internal/textfile"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/ptytest"
 )
 

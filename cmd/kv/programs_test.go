@@ -16,8 +16,8 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
-	"kv/node/etcd/etcdtest"
-	"kv/node/testsched"
+	"kv/client/etcdtest"
+	"kv/node/nodetest/testsched"
 )
 
 func (p *process) ends(t *testing.T, code int, text string) {

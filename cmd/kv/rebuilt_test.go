@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // This file follows kv's advice about a machine that has lost its data, up to a put that works.

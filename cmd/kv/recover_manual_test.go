@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // onPage returns the first text in a page of the manual that matches a pattern.

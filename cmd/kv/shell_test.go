@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 // write writes a file into a directory of its own and returns its name.

@@ -18,7 +18,7 @@ import (
 	"kv/client"
 	"kv/cmd/kv/internal/target"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 const (

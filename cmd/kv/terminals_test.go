@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/print"
 )

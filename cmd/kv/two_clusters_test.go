@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A copy of n1 is recovered at another address, and then the old members return one after the other.

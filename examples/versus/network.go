@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"time"
 
-	"kv/node/playground/slowlink"
+	"kv/node/nodetest/slowlink"
 )
 
 // networkCommand as first argument makes this program the network between members.

@@ -19,7 +19,7 @@ import (
 	"kv/client/backup"
 	"kv/internal/pki"
 	"kv/node/auth"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

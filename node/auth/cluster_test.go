@@ -23,14 +23,14 @@ import (
 	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
-	"kv/node/memdir"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
+
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.CollectLess()
 	m.Run()

@@ -1,13 +1,13 @@
 package auth
 
 import (
-	"kv/node/internal/service/loglimit"
+	"kv/node/bounds"
 	kvv1 "kv/proto/kv/v1"
 )
 
 const (
 	MaxAnonymous = maxAnonymous
-	MaxRefusals  = loglimit.PerSecond
+	MaxRefusals  = bounds.WarningsPerSecond
 )
 
 // CallerFor returns the caller of a user's request, for checks of grants.

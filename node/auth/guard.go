@@ -18,8 +18,8 @@ import (
 	"kv/internal/dial"
 	"kv/internal/pki"
 	"kv/node/fsm"
-	"kv/node/internal/secret"
-	"kv/node/internal/service/loglimit"
+
+	"kv/node/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -28,7 +28,7 @@ import (
 type Config struct {
 	Keyring *Keyring
 	// Secret makes those who prove it admins. Optional.
-	Secret *secret.Secret
+	Secret *Secret
 	// Users returns the user table as this member has applied it.
 	Users func() fsm.Users
 	// CatchUp returns when this member has applied all that is committed.
@@ -58,7 +58,7 @@ type Config struct {
 // Guard authenticates the calls to a node. It is safe for concurrent use.
 type Guard struct {
 	Config
-	refusals  *loglimit.Logger
+	refusals  *bounds.Logger
 	newcomers newcomers
 	longChain atomic.Pointer[[]admission] // see admitted
 	streams   sync.Map                    // *Caller to the context.CancelCauseFunc of its stream
@@ -67,7 +67,7 @@ type Guard struct {
 
 // NewGuard returns a Guard. Run must be called, too.
 func NewGuard(cfg Config) *Guard {
-	return &Guard{Config: cfg, refusals: loglimit.New(cfg.Keyring.cfg.Logger)}
+	return &Guard{Config: cfg, refusals: bounds.NewLogger(cfg.Keyring.cfg.Logger)}
 }
 
 // Run renews the member's certificate and ends the idle streams of removed callers, until ctx ends.

@@ -19,7 +19,7 @@ import (
 
 	"kv/internal/pki"
 	"kv/internal/textfile"
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -56,7 +56,7 @@ type Keyring struct {
 	cfg KeyringConfig
 	key crypto.Signer
 
-	refreshing  lock.Mutex
+	refreshing  wait.Mutex
 	saved       *pki.Credentials                // those in CredentialsFile; guarded by refreshing
 	failure     atomic.Pointer[error]           // of the last Refresh
 	ca          atomic.Pointer[CA]              // nil with an external CA, and until SetCA

@@ -12,7 +12,7 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/kverr"
 )
 

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"kv/internal/pki"
-	"kv/node/internal/secret"
+
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -39,7 +39,7 @@ func newPort(t *testing.T, raft bool) *port {
 	g.Users = p.Machine.Users
 	g.Members = func() []string { return []string{"n1@" + g.Keyring.Incarnation()} }
 	var err error
-	if g.Secret, err = secret.Parse(secret.New(g.Keyring.ca.Load().Encode())); err != nil {
+	if g.Secret, err = ParseSecret(NewSecret(g.Keyring.ca.Load().Encode())); err != nil {
 		t.Fatal(err)
 	}
 	p.listener = &listener{Listener: &p.pipes, guard: g, membersOnly: raft}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 	"kv/proto/kverr"
 )
 
@@ -62,7 +62,7 @@ func notMember(name string) error {
 // newcomers are the members that the others know and this one does not. A member that was down must accept a leader
 // that has joined meanwhile: it would otherwise never get the log that says so.
 type newcomers struct {
-	mu    lock.Mutex // guards what follows, and is held while the others are asked
+	mu    wait.Mutex // guards what follows, and is held while the others are asked
 	ids   []string
 	asked time.Time
 }

@@ -9,7 +9,7 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

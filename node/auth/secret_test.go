@@ -20,9 +20,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
-	"kv/node/internal/members/hello"
-	"kv/node/internal/secret"
-	"kv/node/testsched"
+	"kv/node/auth"
+	"kv/node/nodetest/testsched"
+	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -53,7 +53,7 @@ func (c *cluster) init(secretFile string) (*node.Initialized, error) {
 
 // proving connects with the key of a secret, whatever the server presents.
 func (m *member) proving(t *testing.T, secretFile string) conn {
-	cfg := must(secret.Read(secretFile)).ClientTLS()
+	cfg := must(auth.ReadSecret(secretFile)).ClientTLS()
 	cfg.VerifyConnection = nil
 	c := must(grpc.NewClient("passthrough:///"+m.KVAddress(), grpc.WithTransportCredentials(credentials.NewTLS(cfg)), testsched.DialOption(t)))
 	t.Cleanup(func() { c.Close() })
@@ -133,7 +133,7 @@ func TestHandshakeCannotStopClusterWithData(t *testing.T) {
 		m := (&cluster{t: t}).open("n1", "")
 		m.admin(t).expect(put("k"), nil)
 		cfg := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}
-		hello.Address(cfg, "other", "n1@0")
+		transport.AddressHello(cfg, "other", "n1@0")
 		must(dialTLS(t, m.RaftAddress(), cfg)).Close()
 		expect(t, m.Ready(testContext(t)), nil)
 	})
@@ -149,7 +149,7 @@ func TestHandshakeWhileMemberStarts(t *testing.T) {
 		c.snapshot()
 		c.kill(m)
 		cfg, address, called := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}, m.RaftAddress(), false
-		hello.Address(cfg, "other", "n1@0")
+		transport.AddressHello(cfg, "other", "n1@0")
 		m.cfg.Logger = slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{
 			Level: slog.LevelDebug,
 			ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -202,7 +202,7 @@ func TestSecretDoesNotOpenTheRaftPort(t *testing.T) {
 		c.join()
 		n1 := c.members[0]
 		own := *n1.credentials().TLS()
-		proof := must(secret.Read(file)).ClientTLS().Certificates[0]
+		proof := must(auth.ReadSecret(file)).ClientTLS().Certificates[0]
 		for want, certificate := range map[bool]tls.Certificate{true: own, false: proof} {
 			cfg := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}
 			cfg.Certificates = []tls.Certificate{certificate}

@@ -15,7 +15,7 @@ import (
 
 	"kv/internal/pki"
 	"kv/node/fsm"
-	"kv/node/internal/members/linkcheck"
+	"kv/node/portcheck"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -158,7 +158,7 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 		return nil, otherKindOfCA(k)
 	}
 	leader, _ := s.Machine.Member(s.Header().GetLeader().GetName())
-	if req.GetCheckLoopback() && linkcheck.OnLoopback(leader.GetRaftAddress()) {
+	if req.GetCheckLoopback() && portcheck.OnLoopback(leader.GetRaftAddress()) {
 		return &kvv1.EnrollResponse{Header: s.Header(), LoopbackLeader: leader}, nil
 	}
 	err = s.Join(ctx, row, func() error {

@@ -13,7 +13,7 @@ import (
 
 	"kv/client"
 	"kv/internal/pki"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -15,7 +15,7 @@ import (
 	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

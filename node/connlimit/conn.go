@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc/peer"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 )
 
 // conn is a connection of a server.

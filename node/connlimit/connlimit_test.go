@@ -20,8 +20,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
-	"kv/node/internal/service/bounds"
-	"kv/node/testsched"
+	"kv/node/bounds"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"

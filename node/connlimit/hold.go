@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	"kv/proto/kverr"
 )
 

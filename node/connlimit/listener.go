@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	"kv/proto/kverr"
 )
 

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/protobuf/proto"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	"kv/proto/kverr"
 )
 

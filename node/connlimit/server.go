@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/tap"
 
-	"kv/node/internal/service/bounds"
-	"kv/node/internal/service/loglimit"
+	"kv/node/bounds"
+
 	"kv/proto/kverr"
 )
 
@@ -73,7 +73,7 @@ type Server struct {
 	limits     Limits
 	maxMessage int64
 	protobuf   bool // the codec's format
-	log        *loglimit.Logger
+	log        *bounds.Logger
 
 	held        atomic.Int64     // bytes of all connections
 	reserving   sync.Mutex       // makes Reserve atomic
@@ -94,7 +94,7 @@ func NewServer(l Limits, codec encoding.CodecV2, maxMessage int, options ...grpc
 	l = l.withDefaults()
 	places := min(max(l.Conns/8, 2), 64)
 	s := &Server{
-		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: loglimit.New(l.Logger),
+		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: bounds.NewLogger(l.Logger),
 		large: newBudget(bounds.Unsent(l.Bytes)), huge: newBudget(bounds.Unsent(l.Bytes)),
 		refused: make(chan struct{}, places), told: make(chan *time.Timer, 2*places), conns: make(map[*conn]struct{}),
 	}

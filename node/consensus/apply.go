@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	"kv/node/fsm"
-	"kv/node/internal/timing/lock"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -34,7 +34,7 @@ type applier struct {
 	// installed is set when the library has installed a snapshot, until it removes the log.
 	installed atomic.Bool
 	// snapshotTurn orders the installation of a snapshot and the end of an ownSnapshot.
-	snapshotTurn lock.Mutex
+	snapshotTurn wait.Mutex
 	// exact is how many waiters want a snapshot of the state.
 	exact atomic.Int32
 	// configuration is the newest one that is applied or about to be; nil before the first.

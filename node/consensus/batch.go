@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
-	"kv/node/internal/timing/pace"
+	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -25,7 +25,7 @@ const (
 	// written while the followers write the last.
 	MaxInFlight = 4
 	// MaxInFlightFar is that bound if the majority is far away; see awaitTurn.
-	MaxInFlightFar = pace.MaxOverlap
+	MaxInFlightFar = speed.MaxOverlap
 	// maxWaiting is how many commands may wait to be proposed. More are refused.
 	maxWaiting = 8192
 	// maxUnapplied is how many committed entries may wait for the state machine before

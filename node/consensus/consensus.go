@@ -22,8 +22,8 @@ import (
 	"kv/internal/dial"
 	"kv/node/clock"
 	"kv/node/fsm"
-	"kv/node/internal/timing/beat"
-	"kv/node/internal/timing/slow"
+
+	"kv/node/speed"
 	"kv/node/storage"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
@@ -275,8 +275,8 @@ func (c *Consensus) Close() {
 // watchDisk fails the member when an fsync does not end.
 func (c *Consensus) watchDisk(ctx context.Context) {
 	type condition struct{ failed, slow bool }
-	for reported := (condition{}); sleep(ctx, beat.Until(c.cfg.HeartbeatTimeout/2)); {
-		isSlow := max(c.cfg.Stores.SlowSync(), c.cfg.Stores.Stalled()) >= slow.SyncLimit
+	for reported := (condition{}); sleep(ctx, clock.UntilBeat(c.cfg.HeartbeatTimeout/2)); {
+		isSlow := max(c.cfg.Stores.SlowSync(), c.cfg.Stores.Stalled()) >= speed.SyncLimit
 		if now := (condition{c.library.diskError() != nil, isSlow}); now != reported {
 			reported = now
 			c.library.changed.notify()

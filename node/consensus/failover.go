@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/internal/dial"
-	"kv/node/internal/timing/beat"
+	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -142,7 +142,7 @@ func (f *failover) untilCheck() time.Duration {
 	case silent:
 		return checkEvery
 	case leader.ID == "":
-		return beat.Until(f.info.maxSilence())
+		return clock.UntilBeat(f.info.maxSilence())
 	default:
 		return max(f.info.maxSilence()-time.Since(f.info.lastHeard()), checkEvery)
 	}
@@ -166,7 +166,7 @@ func (f *failover) keepInTouch(ctx context.Context) {
 		}
 		select {
 		case <-changed:
-		case <-time.After(beat.Until(f.cfg.ElectionTimeout)):
+		case <-time.After(clock.UntilBeat(f.cfg.ElectionTimeout)):
 		case <-ctx.Done():
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"kv/node/internal/lineage"
+	"kv/node/lineage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

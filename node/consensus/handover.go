@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/beat"
+	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -62,7 +62,7 @@ func (h *handover) run(ctx context.Context) {
 
 // untilSample returns how long to sleep, so that no slow sync ends unseen.
 func (h *handover) untilSample() time.Duration {
-	usual := beat.Until(slowSync / 4)
+	usual := clock.UntilBeat(slowSync / 4)
 	if took := h.cfg.Stores.Log.Stalled(); took > 0 && took < slowSync {
 		return min(usual, slowSync-took+time.Millisecond)
 	}

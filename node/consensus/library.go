@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/replication"
-	"kv/node/internal/timing/lock"
-	"kv/node/internal/timing/pace"
+	"kv/internal/wait"
+	"kv/node/replication"
+	"kv/node/speed"
 	"kv/node/transport"
 )
 
@@ -31,7 +31,7 @@ type library struct {
 
 	instance  atomic.Pointer[instance] // nil until start
 	replacing atomic.Bool              // instance has ended or is about to, and there is no new one yet
-	replaceMu lock.Mutex               // held while instance is replaced
+	replaceMu wait.Mutex               // held while instance is replaced
 	stuck     chan struct{}            // an instance was reported as stuck; buffered by one
 
 	leaving atomic.Pointer[string]     // the ID of the member that this leader is removing; nil for none
@@ -52,7 +52,7 @@ type instance struct {
 	failure    atomic.Pointer[error]  // of a store; see exitGoroutine
 	stuck      atomic.Pointer[string] // why it must be replaced; nil while it need not
 	scanning   atomic.Bool            // see scanningTransport
-	closing    lock.Once
+	closing    wait.Once
 	failed     chan struct{} // closed when failure is set
 	shut       chan struct{} // closed when the library's goroutines have ended
 	ended      chan struct{} // closed when the leader's work has ended, too
@@ -156,7 +156,7 @@ func (l *library) raftConfig(leadership chan<- bool) *raft.Config {
 	conf.CommitTimeout = l.cfg.HeartbeatTimeout / 4
 	// Entries are batches already, and the library reads as many from the disk for an append, whatever their size. A
 	// follower that lacks more gets them from the replicator's pipeline.
-	conf.MaxAppendEntries = pace.MaxOverlap
+	conf.MaxAppendEntries = speed.MaxOverlap
 	conf.ShutdownOnRemove = false
 	conf.PreVoteDisabled = l.cfg.PlainElections
 	conf.SnapshotThreshold, conf.SnapshotInterval = math.MaxUint64, time.Hour // see snapshots

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

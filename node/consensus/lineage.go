@@ -9,8 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"kv/node/internal/lineage"
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
+	"kv/node/lineage"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -40,7 +40,7 @@ type lineageKeeper struct {
 	// knows the other voters.
 	hasNewMembers atomic.Bool
 
-	writing       lock.Mutex // guards what follows, and the store
+	writing       wait.Mutex // guards what follows, and the store
 	noted, synced uint64     // indexes of the last committed entry in the store
 }
 

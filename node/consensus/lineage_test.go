@@ -3,8 +3,8 @@ package consensus
 import (
 	"testing"
 
-	"kv/node/internal/lineage"
-	"kv/node/testsched"
+	"kv/node/lineage"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

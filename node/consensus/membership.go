@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
-	"kv/node/internal/timing/beat"
+	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -115,7 +115,7 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 func (m *membership) watchPeers(ctx context.Context) {
 	defer m.lags.forget()
 	usual, lagging := m.cfg.HeartbeatTimeout/4, laggards{}
-	for h, every := newPeerHealth(), usual; sleep(ctx, beat.Until(every)); {
+	for h, every := newPeerHealth(), usual; sleep(ctx, clock.UntilBeat(every)); {
 		every = usual
 		if !m.info.IsLeader() { // ctx ends only when the library has stored the next term, which a slow disk delays
 			continue

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/replication"
+	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 )
 

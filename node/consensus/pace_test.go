@@ -11,7 +11,7 @@ import (
 
 	"kv/node/clock"
 	"kv/node/fsm"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

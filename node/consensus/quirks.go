@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/replication"
+	"kv/node/replication"
 )
 
 // This file works around bugs and gaps of the library, as of v1.8.0. ../internal/replication/DESIGN.md lists them with

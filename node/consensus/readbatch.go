@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"kv/node/internal/timing/pace"
 	"kv/node/planted"
+	"kv/node/speed"
 	"kv/proto/kverr"
 )
 
@@ -18,7 +18,7 @@ import (
 // decides when a fetch starts, never whether its result is right.
 type readBatcher struct {
 	fetch    func(context.Context) (index uint64, err error)
-	distance pace.Gauge // of the fetches that succeed
+	distance speed.Gauge // of the fetches that succeed
 
 	mu      sync.Mutex
 	waiting *readBatch    // guarded by mu; for the next fetch, nil if no read waits
@@ -60,7 +60,7 @@ func (r *readBatcher) run(ctx context.Context) {
 	defer close(r.stopped)
 	var fetches sync.WaitGroup
 	defer fetches.Wait()
-	overlapping := make(chan struct{}, pace.MaxOverlap) // has an element for each
+	overlapping := make(chan struct{}, speed.MaxOverlap) // has an element for each
 	for {
 		select {
 		case <-r.wake:

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/fsm"
-	"kv/node/internal/lineage"
+	"kv/node/lineage"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // Two copies of a member are recovered, one a day after the other. The member has voted in a term of which it has no

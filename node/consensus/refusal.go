@@ -3,7 +3,7 @@ package consensus
 import (
 	"fmt"
 
-	"kv/node/internal/replication"
+	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/replication"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
+	"kv/node/replication"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/beat"
+	"kv/node/clock"
 )
 
 // wakefulness knows since when this member has been running without a pause. A member that was paused, by a signal, by
@@ -21,7 +21,7 @@ type wakefulness struct {
 }
 
 func (w *wakefulness) run(ctx context.Context) {
-	for w.look(true); sleep(ctx, beat.Until(w.cfg.HeartbeatTimeout/4)); {
+	for w.look(true); sleep(ctx, clock.UntilBeat(w.cfg.HeartbeatTimeout/4)); {
 		w.look(true)
 	}
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/slow"
+	"kv/node/nodetest/testsched"
+	"kv/node/speed"
 	"kv/node/storage"
-	"kv/node/testsched"
 )
 
 // The exception of rule 4 in slowvotes.go does not apply while the candidate's own disk is slow.
@@ -55,7 +55,7 @@ func TestOnlyAQuickCandidateYieldsToARefusingVoter(t *testing.T) {
 			}
 		}
 		wantHoldsOff(false, "quick")
-		syncIn(slow.SyncLimit)
+		syncIn(speed.SyncLimit)
 		wantHoldsOff(true, "slow")
 		syncIn(0)
 		waitUntil(t, "the slow sync to be forgotten", func() bool { return m.cfg.Stores.SlowSync() == 0 })

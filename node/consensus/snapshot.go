@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/beat"
+	"kv/node/clock"
 	"kv/proto/kverr"
 )
 
@@ -50,7 +50,7 @@ func (s *snapshots) run(ctx context.Context) {
 			err := s.takeNow(r.keep)
 			r.done <- snapshotResult{s.newest(), err}
 			continue
-		case <-time.After(beat.Until(s.cfg.HeartbeatTimeout / 4)):
+		case <-time.After(clock.UntilBeat(s.cfg.HeartbeatTimeout / 4)):
 		case <-ctx.Done():
 			return
 		}

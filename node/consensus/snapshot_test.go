@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // newFollower returns a member that has applied ten entries of term 1, and its leader.

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -32,7 +32,7 @@ type timers struct {
 	library *library
 	info    *info
 
-	mu       lock.Mutex // held while the timeouts are set
+	mu       wait.Mutex // held while the timeouts are set
 	restarts int        // guarded by mu; see restartElectionTimer
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/kverr"
 )
 

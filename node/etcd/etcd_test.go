@@ -18,7 +18,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // Clients of a follower notice neither lost responses of the leader nor its death, and each write happens once.

@@ -8,9 +8,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/bounds"
 	"kv/node/connlimit"
 	"kv/node/fsm"
-	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

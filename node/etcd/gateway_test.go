@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // web is a client of the gateway.

@@ -13,16 +13,15 @@ import (
 
 	"kv/internal/dial"
 	"kv/node"
-	"kv/node/memdir"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 // These tests cover what others cannot: TestSameAnswers in examples/versus compares answers with those of etcd, and
 // examples/etcd runs the tests of etcd and Kubernetes.
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.CollectLess()
 	goleak.VerifyTestMain(m)

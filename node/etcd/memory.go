@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/bounds"
 	"kv/node/connlimit"
-	"kv/node/internal/service/bounds"
 )
 
 // etcd's API has one response where kv's has pages, and its requests wait here between attempts. The gate sees neither,

@@ -11,7 +11,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

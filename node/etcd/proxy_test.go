@@ -19,7 +19,7 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // secured is a secured cluster of one.

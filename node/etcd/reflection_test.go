@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // As grpcurl does, this test asks for the files of each service, and links them without any files of its own.

@@ -11,8 +11,8 @@ import (
 
 	"kv/node"
 	"kv/node/fsm"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

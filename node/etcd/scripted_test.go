@@ -15,8 +15,8 @@ import (
 	"kv/node/etcd"
 	"kv/node/fsm"
 	"kv/node/lease"
+	"kv/node/nodetest/testsched"
 	"kv/node/server"
-	"kv/node/testsched"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -19,7 +19,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/etcd/internal/lockpb"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

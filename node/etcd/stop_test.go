@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // etcd's clients spread their writes over all members, and never repeat one. None may fail when a member is stopped.

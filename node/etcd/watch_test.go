@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/connectivity"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestWatchIDs(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"kv/node"
-	"kv/node/latency"
+	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -134,7 +134,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 // Buckets below 2^firstBucket µs are added to the first one, and those above 2^lastBucket µs, 17 s, to the last.
 const firstBucket, lastBucket = 5, 24
 
-func histogram(d *prometheus.Desc, h *latency.Histogram) prometheus.Metric {
+func histogram(d *prometheus.Desc, h *speed.Histogram) prometheus.Metric {
 	total, buckets := uint64(0), make(map[float64]uint64)
 	for i, n := range h.Counts() {
 		total += n

@@ -3,7 +3,7 @@ package metrics
 import (
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestMain(m *testing.M) {

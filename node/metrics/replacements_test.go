@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A first join and a restart are no replacements. A return with an empty directory is one.

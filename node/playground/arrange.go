@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
-	"kv/node/internal/prefill"
+
 	"kv/node/storage"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
@@ -129,9 +129,9 @@ func (s *slot) abandon(cfg node.Config) {
 }
 
 // describeForLogs returns a new cluster of prepared nodes, which are in a term.
-func (c *Cluster) describeForLogs(configs []node.Config, term uint64) prefill.Cluster {
+func (c *Cluster) describeForLogs(configs []node.Config, term uint64) prefillCluster {
 	first := configs[0]
-	cluster := prefill.Cluster{
+	cluster := prefillCluster{
 		ID: fmt.Sprintf("%s%08x", c.idPrefix, rand.Uint32()), Name: first.ClusterName, Term: term, Now: time.Now(),
 		Version:    min(cmp.Or(first.MaxClusterVersion, node.ProtocolVersion), node.ProtocolVersion),
 		QuotaBytes: cmp.Or(first.QuotaBytes, defaultQuotaBytes),

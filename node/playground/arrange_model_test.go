@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 var modelSeed = flag.Uint64("model-seed", 0, "the seed of the first history of the model of Raft; 0 for a random one")

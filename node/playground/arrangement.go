@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"kv/internal/words"
-	"kv/node/internal/prefill"
+
 	"kv/proto/kverr"
 )
 
@@ -32,7 +32,7 @@ type Arrangement struct {
 func (a Arrangement) Stores(key string, value []byte) bool {
 	for _, log := range a.Logs {
 		for i := 1; i < len(log); i++ {
-			k, v := prefill.Put(uint64(i+1), log[i])
+			k, v := prefillPut(uint64(i+1), log[i])
 			if k == key && v == string(value) {
 				return true
 			}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // While leaders are killed, every increment and every unconditional put is applied once. The version

@@ -7,7 +7,7 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // Followers start an election when the leader's port refuses connections. The heartbeat timeout would

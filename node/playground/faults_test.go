@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/kverr"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A list of leases that needs several responses is complete.

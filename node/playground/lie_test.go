@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

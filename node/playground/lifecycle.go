@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"kv/node/internal/members/safeguard"
+	"kv/node/members/safeguard"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

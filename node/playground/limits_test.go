@@ -6,7 +6,7 @@ import (
 
 	"kv/client/backup"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A leader may accept larger values than the other members, for example during a restart with new

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"kv/node/internal/members/linkcheck"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
+	"kv/node/portcheck"
 	"kv/proto/fault"
 )
 
@@ -40,8 +40,8 @@ func TestChecksOfLinksDoNotPileUp(t *testing.T) {
 		}
 		must(t, c.Break(fault.Fault{Kind: fault.Isolate, Node: "n3"}))
 		tried = checkAtOnce(requests)
-		if tried != linkcheck.MaxRequests {
-			t.Errorf("a silent link was tried for %d requests at once, want %d", tried, linkcheck.MaxRequests)
+		if tried != portcheck.MaxRequests {
+			t.Errorf("a silent link was tried for %d requests at once, want %d", tried, portcheck.MaxRequests)
 		}
 	})
 }

@@ -11,13 +11,13 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/memdir"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
+
 	"kv/proto/fault"
 )
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.Spread()
 	testsched.CollectLess()

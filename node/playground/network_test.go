@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	"kv/proto/kverr"
 )

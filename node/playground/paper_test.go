@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
-	"kv/node/testsched"
 	"kv/proto/fault"
 )
 

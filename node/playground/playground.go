@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"kv/internal/safefile"
+	"kv/internal/wait"
 	"kv/node"
-	"kv/node/internal/timing/lock"
 	"kv/node/playground/faultnet"
 	"kv/node/storage"
 	"kv/proto/kverr"
@@ -71,7 +71,7 @@ type Cluster struct {
 	witness witness
 
 	// staffing is held while nodes are created or deleted: by Reset, Arrange and Close, and for a moment by Add.
-	staffing   lock.Mutex
+	staffing   wait.Mutex
 	closing    context.Context // ends when Close begins
 	beginClose context.CancelFunc
 	arranged   atomic.Pointer[Arrangement] // nil for an ordinary cluster

@@ -13,8 +13,8 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/proto/fault"
 )
 

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

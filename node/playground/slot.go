@@ -11,9 +11,9 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/wait"
 	"kv/node"
-	"kv/node/internal/members/safeguard"
-	"kv/node/internal/timing/lock"
+	"kv/node/members/safeguard"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"
@@ -54,7 +54,7 @@ type slot struct {
 	faults   []fault.Fault // guarded by faultsMu
 
 	// mu is held while the node starts or stops.
-	mu   lock.Mutex
+	mu   wait.Mutex
 	node *node.Node // guarded by mu; nil before the first start
 	// state is the result of the last action on the node; see is.
 	state   State

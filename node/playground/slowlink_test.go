@@ -8,8 +8,8 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -8,7 +8,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/node"
-	"kv/node/internal/memnet"
+	"kv/node/playground/memnet"
 )
 
 // The disks of a tab are in memory, so its nodes keep shorter logs than others do.

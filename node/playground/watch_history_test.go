@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // seenChange is a watched change as a string, for comparison.

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
-	"kv/node/internal/lineage"
-	"kv/node/internal/members/safeguard"
+	"kv/node/lineage"
+	"kv/node/members/safeguard"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc/peer"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	"kv/proto/kverr"
 )
 

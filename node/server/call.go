@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"

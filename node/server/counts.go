@@ -3,7 +3,7 @@ package server
 import (
 	"sync/atomic"
 
-	"kv/node/latency"
+	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -26,7 +26,7 @@ const (
 type Counts struct {
 	requests [counters]atomic.Uint64
 	failures map[string]*atomic.Uint64 // see Failures; the map is not modified
-	writes   latency.Histogram
+	writes   speed.Histogram
 }
 
 // NewCounts returns Counts of nothing.
@@ -51,7 +51,7 @@ func (c *Counts) Failures() map[string]uint64 {
 }
 
 // Writes returns how long the writes took that this member completed as the leader.
-func (c *Counts) Writes() *latency.Histogram { return &c.writes }
+func (c *Counts) Writes() *speed.Histogram { return &c.writes }
 
 // Message returns the numbers; nil for a nil one.
 func (c *Counts) Message() *kvv1.RequestCounts {

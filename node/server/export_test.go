@@ -9,7 +9,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 )
 
 // exchange is a stream on which one message comes in.

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
+	"kv/node/bounds"
 	"kv/node/connlimit"
-	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
+	"kv/node/bounds"
 	"kv/node/connlimit"
-	"kv/node/internal/service/loglimit"
 )
 
 // HandleHTTP sets the handler of the requests to the client port that are not gRPC, before Serve. Their contexts have
@@ -42,7 +42,7 @@ func newHTTPPort(logger *slog.Logger) *httpPort {
 		ReadHeaderTimeout: connectionTimeout,
 		IdleTimeout:       5 * time.Minute,
 		MaxHeaderBytes:    8 << 10,
-		ErrorLog:          log.New(httpLog{loglimit.New(logger)}, "", 0),
+		ErrorLog:          log.New(httpLog{bounds.NewLogger(logger)}, "", 0),
 		Protocols:         new(http.Protocols),
 		HTTP2: &http.HTTP2Config{
 			MaxReadFrameSize: 16 << 10,
@@ -61,7 +61,7 @@ func newHTTPPort(logger *slog.Logger) *httpPort {
 }
 
 // httpLog takes the messages of net/http. Anyone can cause them with a malformed frame of HTTP/2.
-type httpLog struct{ *loglimit.Logger }
+type httpLog struct{ *bounds.Logger }
 
 // Write implements io.Writer.
 func (l httpLog) Write(message []byte) (int, error) {

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"kv/node/auth"
+	"kv/node/bounds"
 	"kv/node/consensus"
 	"kv/node/fsm"
-	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node/fsm/fsmtest"
+	"kv/node/nodetest/testsched"
 	"kv/node/server"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 

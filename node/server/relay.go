@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/test/bufconn"
 
+	"kv/node/bounds"
 	"kv/node/connlimit"
-	"kv/node/internal/service/bounds"
 )
 
 // A caller that offers both HTTP/2 and HTTP/1.1 in its TLS handshake may be curl, which sends JSON, or a proxy, which

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/consensus"
+	"kv/node/nodetest/testsched"
 	"kv/node/server"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

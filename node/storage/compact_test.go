@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // TestAppendDuringCompaction blocks the disk during a compaction and stores

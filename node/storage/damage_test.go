@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // sweepLog returns the files of a log with two segments, a truncation and a compaction, and its

@@ -13,9 +13,8 @@ import (
 	"time"
 
 	"kv/internal/safefile"
-	"kv/node/internal/nodetest/nosync"
-	"kv/node/internal/timing/slow"
-	"kv/node/latency"
+	"kv/node/speed"
+	"kv/node/storage/nosync"
 )
 
 // OpKind is a kind of change to the disk.
@@ -69,9 +68,9 @@ type disk struct {
 	dir   string // within root
 	guest bool   // the data belongs to another user; see giveAway
 	hook  DiskHook
-	timer *stopwatch         // times each change; nil if no caller waits for them
-	syncs *latency.Histogram // of files; nil if no caller waits for them
-	slow  *slow.Disk         // the same
+	timer *stopwatch       // times each change; nil if no caller waits for them
+	syncs *speed.Histogram // of files; nil if no caller waits for them
+	slow  *speed.Disk      // the same
 }
 
 // flush makes the system call of a sync, which is datasync or syncDir, unless a test has called testsched.SkipSyncs.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 )
 
 // Log is Raft's log on disk. It is safe for concurrent use: writers take turns, and readers do not
@@ -24,12 +24,12 @@ type Log struct {
 	// readers see the entries. After a failed sync it stays.
 	unsynced atomic.Pointer[unsynced]
 
-	removing     lock.Mutex // held while entries are removed; taken before all others
+	removing     wait.Mutex // held while entries are removed; taken before all others
 	removingWait stopwatch  // of a caller that waits for removing
-	metaMu       lock.Mutex // held while meta changes; taken after write
+	metaMu       wait.Mutex // held while meta changes; taken after write
 	meta         logMeta
 
-	write        lock.Mutex    // held while entries are added, guards what follows; taken before mu
+	write        wait.Mutex    // held while entries are added, guards what follows; taken before mu
 	preallocator *preallocator // nil until the log is open
 	enc          encoder
 	locations    []location // of the entries in the frame being written

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"kv/node/internal/lineage"
+	"kv/node/lineage"
 	"kv/node/planted"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -12,12 +12,11 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
-	"kv/node/memdir"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.CollectLess()
 	goleak.VerifyTestMain(m)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 	"kv/node/planted"
 )
 
@@ -32,7 +32,7 @@ type segment struct {
 	last   int64        // offset of the last frame; only recovery uses it
 	torn   int          // bytes after the last frame that recovery has to clear
 
-	grow   lock.Mutex // held while size changes; taken after every other lock
+	grow   wait.Mutex // held while size changes; taken after every other lock
 	zeros  *os.File   // guarded by grow; the same file again, nil until it first grows
 	closed bool       // guarded by grow
 }
@@ -192,7 +192,7 @@ type preallocator struct {
 	done    chan struct{}
 	failure atomic.Pointer[error]
 
-	mu      lock.Mutex // guards what follows; held while the spare is made
+	mu      wait.Mutex // guards what follows; held while the spare is made
 	current *segment
 	spare   *segment
 	ready   atomic.Bool // there is a spare

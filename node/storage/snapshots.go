@@ -16,7 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 )
 
 // retain is how many snapshots stay on disk. Only the newest is used; the one before is for manual
@@ -44,7 +44,7 @@ type SnapshotStore struct {
 
 	moved atomic.Int64 // see Moved
 
-	mu     lock.Mutex
+	mu     wait.Mutex
 	newest *snapshotMeta // guarded by mu; nil if there is none
 }
 

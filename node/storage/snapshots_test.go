@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 var members = raft.Configuration{Servers: []raft.Server{{ID: "a@1", Address: "127.0.0.1:9090"}}}

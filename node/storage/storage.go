@@ -15,8 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/slow"
-	"kv/node/latency"
+	"kv/node/speed"
 )
 
 var (
@@ -70,7 +69,7 @@ type Options struct {
 	// should stop while the process is paused. Default: the monotonic clock.
 	Clock func() time.Duration
 	// Syncs measures the syncs of the log and of the vote. Default: none.
-	Syncs *latency.Histogram
+	Syncs *speed.Histogram
 	// Logger reports snapshots. Default: discard.
 	Logger *slog.Logger
 }
@@ -101,7 +100,7 @@ type Stores struct {
 	Lost error
 
 	dir  *Dir
-	slow *slow.Disk
+	slow *speed.Disk
 }
 
 // The names of the stores in the data directory.
@@ -189,7 +188,7 @@ func (d *Dir) ReadStores(o Options) (*Stores, error) {
 func (d *Dir) readStores(o Options) (*Stores, error) {
 	o = o.withDefaults()
 	watched := d.disk
-	watched.slow = new(slow.Disk)
+	watched.slow = new(speed.Disk)
 	s := &Stores{
 		Log:       newLog(watched.in(logDir), o),
 		Vote:      newVoteStore(watched, voteFile, o),

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultdisk"
 	"kv/node/storage"
-	"kv/node/testsched"
 )
 
 var (

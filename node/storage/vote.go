@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/timing/lock"
+	"kv/internal/wait"
 	"kv/node/planted"
 )
 
@@ -33,7 +33,7 @@ type VoteStore struct {
 	failure stickyFailure
 	timer   stopwatch // of the disk operation under way
 
-	mu      lock.Mutex // guards what follows
+	mu      wait.Mutex // guards what follows
 	file    *os.File   // nil once closed, and until repair if the file is missing or damaged
 	closed  bool
 	vote    vote

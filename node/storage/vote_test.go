@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 type ballot struct {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"kv/node/internal/replication"
+	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -17,7 +17,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // counterFSM counts the commands it applied and their bytes.

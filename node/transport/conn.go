@@ -16,7 +16,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/node/auth"
-	"kv/node/internal/replication"
+	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"

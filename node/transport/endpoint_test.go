@@ -5,8 +5,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/replication"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
+	"kv/node/replication"
 )
 
 // endpoint is a transport with its replicator, wired as package consensus does it. A test sends and receives Raft's

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // A follower learns that its last entries are committed without another entry, and long before Raft repeats the commit

@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-
-	"kv/node/internal/members/hello"
 )
 
 // otherCluster is a call of another cluster for a member with this node's name. There are such calls if this node was that
@@ -50,7 +48,7 @@ func (t *Transport) noteOtherCluster(cluster, from, to string) {
 // noteHello is noteOtherCluster for a secured cluster, where the other one gets no further than the handshake. Nothing proves
 // what it says there, so it counts only while there is no data that it could make unavailable.
 func (t *Transport) noteHello(info *tls.ClientHelloInfo) {
-	if cluster, to := hello.Addressee(info); cluster != "" && cluster != t.cfg.ClusterID && t.cfg.Unused() {
+	if cluster, to := HelloAddressee(info); cluster != "" && cluster != t.cfg.ClusterID && t.cfg.Unused() {
 		t.noteOtherCluster(cluster, "", to)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/connectivity"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func confirms(a *endpoint, id raft.ServerID, addr raft.ServerAddress) func() string {

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/connectivity"
 
-	"kv/node/internal/members/linkcheck"
+	"kv/node/portcheck"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -21,22 +21,22 @@ const askAgainAfter = 300 * time.Millisecond
 // The error says in a few words why the member has not answered.
 func (t *Transport) RoundTrip(ctx context.Context, id raft.ServerID) (time.Duration, error) {
 	if t.cfg.checkSuspended() != nil || t.cfg.Clock.Paused() {
-		return 0, linkcheck.ErrNotTried
+		return 0, portcheck.ErrNotTried
 	}
 	p := &peer{address: t.Address(id)}
-	conn, err := t.peers.dial(id, p, linkcheck.ConnectWait)
+	conn, err := t.peers.dial(id, p, portcheck.ConnectWait)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = conn.Close() }()
 	if !conn.awaitAttempt(ctx) {
-		return 0, linkcheck.NoAnswer(linkcheck.ConnectWait)
+		return 0, portcheck.NoAnswer(portcheck.ConnectWait)
 	}
 	took, err := conn.timeIdentify(ctx, id)
 	failure := p.failure.Load()
 	switch {
 	case t.cfg.Clock.Paused():
-		return 0, linkcheck.ErrNotTried
+		return 0, portcheck.ErrNotTried
 	case err != nil && failure != nil:
 		return 0, errors.New(failure.reason)
 	}
@@ -45,7 +45,7 @@ func (t *Transport) RoundTrip(ctx context.Context, id raft.ServerID) (time.Durat
 
 // awaitAttempt opens the connection, and reports whether that has succeeded or failed in time.
 func (c *peerConn) awaitAttempt(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, linkcheck.ConnectWait)
+	ctx, cancel := context.WithTimeout(ctx, portcheck.ConnectWait)
 	defer cancel()
 	c.Connect()
 	for {
@@ -69,7 +69,7 @@ func (c *peerConn) timeIdentify(ctx context.Context, id raft.ServerID) (time.Dur
 	defer calls.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results, timeout := make(chan result, 1), time.After(linkcheck.AnswerWait)
+	results, timeout := make(chan result, 1), time.After(portcheck.AnswerWait)
 	for {
 		calls.Go(func() {
 			began := time.Now()
@@ -83,7 +83,7 @@ func (c *peerConn) timeIdentify(ctx context.Context, id raft.ServerID) (time.Dur
 		case r := <-results:
 			return r.took, r.err
 		case <-timeout:
-			return 0, linkcheck.NoAnswer(linkcheck.AnswerWait)
+			return 0, portcheck.NoAnswer(portcheck.AnswerWait)
 		case <-time.After(askAgainAfter):
 		}
 	}
@@ -96,7 +96,7 @@ func (c *peerConn) expectMember(ctx context.Context, id raft.ServerID) error {
 		return betweenNodes(err)
 	}
 	if resp.GetMember() != string(id) {
-		return linkcheck.OtherNode(nameOf(raft.ServerID(resp.GetMember())))
+		return portcheck.OtherNode(nameOf(raft.ServerID(resp.GetMember())))
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"kv/node/connlimit"
-	"kv/node/internal/replication"
+	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"

@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"kv/node/internal/replication"
+	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -15,7 +15,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func snapshotRequest(size int) *raft.InstallSnapshotRequest {

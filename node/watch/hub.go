@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"kv/node/bounds"
 	"kv/node/fsm"
-	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"kv/node/fsm"
 	"kv/node/fsm/fsmtest"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"kv/node/internal/service/bounds"
+	"kv/node/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	"kv/repl/chaos"
 	"kv/repl/check"

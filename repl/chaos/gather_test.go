@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"
 )

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/load"

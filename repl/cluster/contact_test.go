@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // TestVoteIsNoContactWithLeader: n3 grants a vote, but the answer is held, so there is no new leader.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/script"
 )

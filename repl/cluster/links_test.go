@@ -13,7 +13,7 @@ import (
 	"kv/client"
 	"kv/internal/dial"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/playground"

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 	"kv/repl/script"

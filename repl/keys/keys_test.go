@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/testfilter"
 	"kv/repl/internal/shelltest/transcript"

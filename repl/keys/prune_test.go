@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/syntax"
 )

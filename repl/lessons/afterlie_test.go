@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 const withLie = "# Mine\nput city Rome\n## Lie.\nlie n2 disk\n## End it.\nheal\n"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/course/judge"
 )
 

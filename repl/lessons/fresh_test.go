@@ -10,8 +10,8 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/internal/course/lessonfile"

@@ -11,7 +11,7 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/chaos"
 	"kv/repl/cluster"
 	"kv/repl/command"

@@ -14,8 +14,8 @@ import (
 	"kv/client"
 	"kv/internal/words"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/repl/internal/course/lessonfile"
 )

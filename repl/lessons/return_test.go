@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/course/judge"
 	"kv/repl/internal/course/lessonfile"

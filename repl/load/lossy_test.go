@@ -8,8 +8,8 @@ import (
 
 	"kv/client"
 	kvnode "kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/load"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestMain(m *testing.M) {

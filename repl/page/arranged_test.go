@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // figure7 has the logs of figure 7 in the Raft paper.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/internal/shelltest/transcript"

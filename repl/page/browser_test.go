@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/lessons"

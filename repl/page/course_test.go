@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/lessons"

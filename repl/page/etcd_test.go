@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/client"
-	"kv/node/etcd/etcdtest"
+	"kv/client/etcdtest"
 	"kv/repl"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"

@@ -3,7 +3,7 @@ package page_test
 import (
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // TestOrigin: the last reply to a line that has replaced the cluster says how a link gets to the same point.

@@ -21,8 +21,8 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/internal/session/shared"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/shelltest/browse"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/print"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
-	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/repl/internal/course/slowmotion"
 	"kv/repl/internal/shelltest/transcript"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
-	"kv/node/testsched"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )

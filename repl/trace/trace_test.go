@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"

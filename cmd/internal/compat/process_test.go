@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/memdir"
-	"kv/node/playground/slowlink"
+	"kv/node/nodetest/slowlink"
+	"kv/node/nodetest/testsched"
 )
 
 const (
@@ -33,7 +33,7 @@ const repository = "../../.."
 // TestMain keeps the data in memory. On a disk that other programs use, a sync can take longer than an election
 // timeout. A cluster then loses its leader, and the scripts wait in vain for what only a leader does.
 func TestMain(m *testing.M) {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	m.Run()
 }
 

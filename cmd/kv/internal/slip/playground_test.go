@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestRestartedMemberIsNotWarnedOfAPlayground(t *testing.T) {

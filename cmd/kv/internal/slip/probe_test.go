@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 func TestOtherKVFindsEachKindOfNode(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/internal/pki"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 )

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/node/etcd/etcdtest"
-	"kv/node/testsched"
+	"kv/client/etcdtest"
+	"kv/node/nodetest/testsched"
 	"kv/repl/internal/data/keyspace"
 	"kv/repl/internal/shelltest/transcript"
 )

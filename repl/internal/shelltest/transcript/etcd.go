@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
-	"kv/node/etcd/etcdtest"
+	"kv/client/etcdtest"
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/print"

@@ -29,9 +29,9 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/memdir"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/node/testsched"
+
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/internal/shelltest/testfilter"
@@ -41,7 +41,7 @@ import (
 )
 
 func init() {
-	memdir.Use()
+	testsched.UseMemoryDir()
 	testsched.SkipSyncs()
 	testsched.CollectLess()
 }
@@ -207,7 +207,7 @@ var masks = []struct {
 	{regexp.MustCompile(`(?m)  (-|TIME)  (\d+\.\d+\.\d+)$`), "  CONTACT  $2"},
 }
 
-// temporaryPath matches the paths that t.TempDir returns. Their directory is known only after memdir.Use.
+// temporaryPath matches the paths that t.TempDir returns. Their directory is known only after testsched.UseMemoryDir.
 var temporaryPath = sync.OnceValue(func() *regexp.Regexp {
 	dir := filepath.Clean(cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir()))
 	quoted := strings.ReplaceAll(regexp.QuoteMeta(dir), `\\`, `\\+`) // JSON doubles the backslashes of Windows

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
+	"kv/node/nodetest/testsched"
 )
 
 // This file is the second judge, as far as it follows the shell's advice.

@@ -1,0 +1,5 @@
+//go:build !linux && !darwin && !windows
+
+package admin
+
+func freeBytes(string) *uint64 { return nil }

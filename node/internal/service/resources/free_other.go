@@ -1,5 +1,0 @@
-//go:build !linux && !darwin && !windows
-
-package resources
-
-func freeBytes(string) *uint64 { return nil }

@@ -1,6 +1,0 @@
-//go:build !linux
-
-package memdir
-
-// suitsTests is false, because only Linux is known to keep /dev/shm in memory.
-func suitsTests(string) bool { return false }

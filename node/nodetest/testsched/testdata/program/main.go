@@ -1,0 +1,6 @@
+// This program is not a test, and tries to turn syncs off.
+package main
+
+import "kv/node/nodetest/testsched"
+
+func main() { testsched.SkipSyncs() }

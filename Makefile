@@ -57,7 +57,7 @@ long: ## run the tests that call testsched.Long or testsched.Size, at their full
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|.*Power(Failure|Cut)Anywhere
-SEQUENTIAL_PACKAGES = proto/fault|internal/pki|internal/textfile|repl/internal/data/keyfile|repl/syntax
+SEQUENTIAL_PACKAGES = proto/fault|internal/pki|internal/textfile|repl/keyfile|repl/syntax
 COMPILING = Examples
 RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
@@ -72,7 +72,7 @@ RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/s
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 
-PACKAGES ?= $(error name the packages, as in: make repeat PACKAGES=./repl/cluster)
+PACKAGES ?= $(error name the packages, as in: make repeat PACKAGES=./repl/builtin/cluster)
 repeat: RUNS = 300
 repeat: ## run the tests of PACKAGES RUNS=300 times, and count the failures. FLAGS='-run TestNew' for one test
 	RUNS='$(RUNS)' $(GO) test -count 1 -timeout 0 -exec 'bash "$(CURDIR)/.ci/repeat"' $(PACKAGES) $(FLAGS)
@@ -100,7 +100,7 @@ life: RUNS = 100
 life: ## replace all members of a secured cluster under its clients, in RUNS=100 random orders
 	$(GO) test -count 1 -timeout 0 ./node/auth -run '^TestClientsOutliveAllMembers$$' -runs $(RUNS) -seed $(SEED)
 
-# repl/internal/shelltest/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
+# repl/shelltest/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
 truth: RUNS = $(if $(PLAN),1,1000)
 truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what the shell says
 	$(GO) test -count 1 -timeout 0 ./repl -run '^TestTruth(OfSlowElections)?$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
@@ -108,7 +108,7 @@ truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what
 
 # It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.
 chaos: ## check that chaos finds the planted bugs, and none without them. CHAOS_SEEDS=200 for many seeds
-	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
+	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/builtin/chaos
 	$(GO) test -timeout 0 ./node/nodetest/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
 	GO="$(GO)" bash .ci/chaos
 
@@ -241,7 +241,7 @@ vuln: ## look for known vulnerabilities, if their database can be reached
 
 on-etcd: ## run the shell and kv migrate on a real etcd. ETCD=PROGRAM for another release than 3.7
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/... ./repl/keys ./repl/internal/data/keyspace ./repl/page ./cmd/kv
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/... ./repl/builtin/keys ./repl/keyspace ./repl/page ./cmd/kv
 
 # FLAGS are those of go test, such as '-run TestWatch'.
 etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness ## run tests of Kubernetes and etcd on kv, in 9 minutes

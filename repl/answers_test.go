@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // answerCase is a script that runs after `set v = get src`. The file $sub passes its first argument to put. Before the

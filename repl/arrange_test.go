@@ -10,7 +10,7 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
 )

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc"
 
 	kvv1 "kv/proto/kv/v1"
-	"kv/repl/internal/session/observe"
+	"kv/repl/session"
 )
 
 // avoidEnd returns the context for a command that -timeout or Ctrl-C will end at a known time. With this context, a
@@ -18,7 +18,7 @@ import (
 //
 // The context alone delays Put, Get, Delete and Txn. For other requests, the client also needs delayUnaryCalls.
 func avoidEnd(ctx context.Context, end time.Time) context.Context {
-	return observe.With(context.WithValue(ctx, endKey{}, end), streamCallDelayer{})
+	return session.WithObserver(context.WithValue(ctx, endKey{}, end), streamCallDelayer{})
 }
 
 // endKey is the key of the time that avoidEnd has put into a context.
@@ -35,8 +35,8 @@ func delayNearEnd(ctx context.Context) {
 // streamCallDelayer delays a Put, Get, Delete or Txn. These travel on a stream, so no unary interceptor sees them.
 type streamCallDelayer struct{}
 
-// Observe implements observe.Observer.
-func (streamCallDelayer) Observe(ctx context.Context, c *observe.Command) context.Context {
+// Observe implements session.Observer.
+func (streamCallDelayer) Observe(ctx context.Context, c *session.Command) context.Context {
 	c.OnRequest(func(*kvv1.Call) func(string, bool) {
 		return func(_ string, succeeded bool) {
 			if !succeeded { // an attempt is about to begin

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // quotingShell runs lines that store one key.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/session/changes"
-	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/session"
+	"kv/repl/shelltest/transcript"
 )
 
 // TestChanges: these are the lines that the undo of a browser tab takes back, and those that it skips.
@@ -40,7 +40,7 @@ func TestChanges(t *testing.T) {
 		} {
 			got := 0
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			s.Run(changes.Count(ctx, func(difference int) { got += difference }), c.line)
+			s.Run(session.CountChanges(ctx, func(difference int) { got += difference }), c.line)
 			cancel()
 			if got != c.want {
 				t.Errorf("%s: %d changes, want %d", c.line, got, c.want)

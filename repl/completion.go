@@ -11,11 +11,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"kv/repl/internal/data/keyspace"
-	"kv/repl/internal/lang/backslash"
+	"kv/repl/keyspace"
 	"kv/repl/line"
 	"kv/repl/print"
 	"kv/repl/script"
+
 	"kv/repl/syntax"
 )
 
@@ -28,7 +28,7 @@ type completer struct {
 func (c *completer) complete(text string) line.Completion {
 	text, _, _ = syntax.QuoteJSON(text) // what is no JSON yet may be the beginning of a key
 	if runtime.GOOS == "windows" {
-		text = backslash.KeepInFiles(text, c.session.Table(), nil)
+		text = script.KeepBackslashes(text, c.session.Table(), nil)
 	}
 	var lexer syntax.Lexer
 	lexer.Feed(text)

@@ -10,10 +10,10 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/transcript"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/lang/glossary"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
+	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // TestHelpOnATerminal: `help` fits on a screen and names each command for this cluster. A pipe gets the whole list.
@@ -81,7 +81,7 @@ func TestHelpOnWords(t *testing.T) {
 		}
 		answer("put color red; put color blue; compact 3 -y", false) // as on any cluster that is an hour old
 		lessons, listed := answer("learn -o json", false), answer("help words -o plain", false)
-		for _, w := range glossary.All() {
+		for _, w := range script.Terms() {
 			answer(w.Command, false)
 			if !strings.Contains(lessons, `"name":"`+w.Lesson+`"`) || !strings.Contains(listed, w.Name+"\n") {
 				t.Errorf("%s is not listed, or there is no lesson %s", w.Name, w.Lesson)

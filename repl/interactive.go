@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/advice"
 	"kv/repl/command"
-	"kv/repl/internal/lang/advice"
-	"kv/repl/internal/session/background"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/session"
+
+	"kv/repl/condition"
 	"kv/repl/line"
 	"kv/repl/page"
 	"kv/repl/print"
@@ -82,13 +82,13 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
 		return err
 	}
-	watches := showWatches(background.In(s.Env), editor.Above, p.refresh)
+	watches := showWatches(session.WatchesIn(s.Env), editor.Above, p.refresh)
 	defer watches.close()
 	endWatches := context.CancelFunc(watches.end)
 	running.Store(&endWatches) // a dumb terminal sends a signal at the prompt, too
 	defer handleInterrupts(&running)()
 	if historyFile != "" && !s.Env.IsGuest() {
-		command.Of[shared.LessonsDone](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
+		command.Of[session.LessonsDone](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
 	}
 	if s.Env.Playground != nil {
 		if link, err := page.Open(s.Env); err == nil {

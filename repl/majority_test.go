@@ -7,9 +7,9 @@ import (
 
 	"kv/client"
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/course/slowmotion"
-	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/lab"
 	"kv/repl/print"
+	"kv/repl/shelltest/transcript"
 )
 
 // The tests of this file need a timeout to expire between two attempts, which is certain only in virtual time.
@@ -27,7 +27,7 @@ func failing(t *testing.T, prepare string) func(line string) string {
 	c := s.Env.Client.Clone(client.WithTimeout(2 * time.Second))
 	t.Cleanup(func() { c.Close() })
 	s.Env.Client = c
-	slowmotion.Of(s.Env).SetImpatient(true)
+	lab.MotionOf(s.Env).SetImpatient(true)
 	return func(line string) string {
 		t.Helper()
 		out.Reset()

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/changes"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/trouble/condition"
-	"kv/repl/internal/trouble/news"
+	"kv/repl/session"
+
+	"kv/repl/condition"
 	"kv/repl/lessons"
+	"kv/repl/news"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -38,7 +38,7 @@ type newsdesk struct {
 	missed bool       // a long line has run since the teller got its last condition
 }
 
-var _ observe.Observer = (*newsdesk)(nil)
+var _ session.Observer = (*newsdesk)(nil)
 
 func newsdeskOf(s *script.Session) *newsdesk {
 	d := command.Of[newsdesk](s.Env.State)
@@ -68,16 +68,16 @@ func (d *newsdesk) line() int {
 
 // Observe notes that a command at the prompt has changed a playground. Its answer has said what became of the nodes and
 // of the majority, but not who leads next.
-func (d *newsdesk) Observe(ctx context.Context, c *observe.Command) context.Context {
+func (d *newsdesk) Observe(ctx context.Context, c *session.Command) context.Context {
 	if !c.Runs() || !c.Env.AtPrompt() || !c.Parsed.Command.Playground ||
-		!changes.Possible(c.Parsed.Command, c.Parsed.Args) {
+		!session.MayChange(c.Parsed.Command, c.Parsed.Args) {
 		return ctx
 	}
 	hush := news.Hush{Recoveries: aftermath, Leader: -1}
 	if c.Env.Playground == nil { // it is in another process, so only the members can show the trouble
 		hush.Troubles = aftermath
 	}
-	c.OnEnd(func(r observe.Result) {
+	c.OnEnd(func(r session.Result) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if r.Err == nil && !r.Declined {

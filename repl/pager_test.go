@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // TestPager: only an answer that does not fit goes to the pager, whole, and only if it is typed at the prompt and ends.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // programs are the programs that a shell on a terminal starts in these tests.

@@ -17,9 +17,9 @@ import (
 
 	"kv/client"
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"kv/repl/internal/session/background"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/session"
+
+	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -144,14 +144,14 @@ func (p *prompt) update(ctx context.Context) (condition.Condition, error) {
 	case err != nil && p.rejoin(ctx):
 		return p.update(ctx)
 	}
-	watches := background.In(&env)
+	watches := session.WatchesIn(&env)
 	if c.ClusterID != "" && p.reached.ClusterID != "" && c.ClusterID != p.reached.ClusterID {
-		watches.End(background.Replaced)
+		watches.End(session.WatchReplaced)
 	}
 	if c.ClusterID != "" { // a node that is starting does not know it yet
 		p.reached = c
 	}
-	shared.RevisionsOf(&env).Note(c.Via)
+	session.RevisionsOf(&env).Note(c.Via)
 
 	running := slices.Concat(env.State.Status(), watches.Names())
 	text := lieWarning(env.Playground) + promptText(c, p.cluster.Name, running, p.display.width())

@@ -11,9 +11,9 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // startPrompt keeps the text of a session's prompt in shown, until the test ends.

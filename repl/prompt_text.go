@@ -8,8 +8,8 @@ import (
 	"github.com/fatih/color"
 
 	"kv/client"
-	"kv/repl/internal/lang/advice"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/advice"
+	"kv/repl/condition"
 	"kv/repl/print"
 )
 

@@ -14,8 +14,8 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
+	"kv/repl/shelltest/transcript"
 )
 
 // The manual's check runs this recipe only on a new store, whose history is not old enough to be compacted.

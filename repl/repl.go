@@ -10,18 +10,18 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
-	"kv/repl/chaos"
+	"kv/repl/builtin/chaos"
+	"kv/repl/builtin/cluster"
+	"kv/repl/builtin/faults"
+	"kv/repl/builtin/keys"
+	"kv/repl/builtin/trace"
+	"kv/repl/builtin/users"
 	"kv/repl/check"
-	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/keys"
 	"kv/repl/lessons"
 	"kv/repl/page"
-	labcommands "kv/repl/playground"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/trace"
-	"kv/repl/users"
 )
 
 // Commands are the commands of the shell, except those of package script.
@@ -30,7 +30,7 @@ var Commands = command.Table{
 	{Title: "Cluster", Commands: cluster.Commands, Hints: clusterHints},
 	{Title: "Users", Commands: users.Commands, Hints: userHints},
 	{Title: "Understanding", Commands: slices.Concat(trace.Commands, page.Commands)},
-	{Title: "Playground", Commands: labcommands.Commands},
+	{Title: "Playground", Commands: faults.Commands},
 	{Title: "Checking", Commands: chaos.Commands},
 	{Title: "Lessons", Commands: lessons.Commands, Hints: shellHints},
 }

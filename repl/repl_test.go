@@ -10,13 +10,13 @@ import (
 
 	"kv/client"
 	"kv/node/nodetest/testsched"
-	"kv/repl/cluster"
+	"kv/repl/builtin/cluster"
+	"kv/repl/builtin/faults"
+	"kv/repl/builtin/keys"
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/transcript"
-	"kv/repl/internal/trouble/condition"
-	"kv/repl/keys"
-	labcommands "kv/repl/playground"
+	"kv/repl/condition"
 	"kv/repl/print"
+	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 
@@ -24,7 +24,7 @@ import (
 func TestCommandListsHaveNoSpareRoom(t *testing.T) {
 	t.Parallel()
 	for title, list := range map[string][]*command.Command{
-		"keys": keys.Commands, "cluster": cluster.Commands, "playground": labcommands.Commands,
+		"keys": keys.Commands, "cluster": cluster.Commands, "playground": faults.Commands,
 	} {
 		if cap(list) > len(list) {
 			t.Errorf("two appends to the commands of package %s would overwrite each other", title)
@@ -32,8 +32,8 @@ func TestCommandListsHaveNoSpareRoom(t *testing.T) {
 	}
 }
 
-// lab returns the condition of a cluster whose members answer, of which the first one has a role. change may be nil.
-func lab(role client.Role, change func(*condition.Condition), names ...string) condition.Condition {
+// answering returns the condition of a cluster whose members answer, of which the first one has a role. change may be nil.
+func answering(role client.Role, change func(*condition.Condition), names ...string) condition.Condition {
 	c := condition.Condition{ClusterName: "lab", Quorum: condition.Quorum{Voters: len(names), Reachable: len(names)}}
 	for _, name := range names {
 		c.Members = append(c.Members, condition.Member{Name: name, Voter: true, InContact: true})
@@ -62,7 +62,7 @@ func TestPromptText(t *testing.T) {
 	t.Parallel()
 	const leader, candidate = client.RoleLeader, client.RoleCandidate
 	short, readme := []string{"n1", "n2", "n3"}, []string{"node-9090", "node-9091", "node-9092"}
-	healthy := lab(leader, nil, short...)
+	healthy := answering(leader, nil, short...)
 	for _, c := range []struct {
 		condition condition.Condition
 		where     string
@@ -71,18 +71,18 @@ func TestPromptText(t *testing.T) {
 	}{
 		{healthy, "", nil, "lab n1[leader] t5 3/3> "},
 		{healthy, "", []string{"learn 1/4", "load 500/s"}, "[learn 1/4] [load 500/s] lab n1[leader] t5 3/3> "},
-		{lab(leader, down(1), short...), "", nil, "lab n1[leader] t5 2/3> "},
-		{lab(client.RoleFollower, nil, short...), "", nil, "lab n1[follower] t5 3/3> "},
-		{lab(candidate, nil, short...), "", nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
-		{lab(leader, down(2), short...), "", nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
-		{lab(leader, func(c *condition.Condition) { c.Members[1].Trouble = condition.SlowDisk }, short...), "", nil,
+		{answering(leader, down(1), short...), "", nil, "lab n1[leader] t5 2/3> "},
+		{answering(client.RoleFollower, nil, short...), "", nil, "lab n1[follower] t5 3/3> "},
+		{answering(candidate, nil, short...), "", nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
+		{answering(leader, down(2), short...), "", nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
+		{answering(leader, func(c *condition.Condition) { c.Members[1].Trouble = condition.SlowDisk }, short...), "", nil,
 			"lab n1[leader] t5 3/3 (1 slow)> "},
-		{lab(client.RoleFollower, func(c *condition.Condition) { c.Voters = 0 }, short...), "", nil,
+		{answering(client.RoleFollower, func(c *condition.Condition) { c.Voters = 0 }, short...), "", nil,
 			"lab n1[follower] t5 NO LEADER> "},
 		{condition.Condition{}, "", []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
-		{lab(leader, nil, readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090[leader] t5 3/3> "},
-		{lab(candidate, down(2), readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090 t5 NO QUORUM 1/3> "},
-		{lab(leader, nil, "kv-0.kv-headless.production.svc.cluster.local"), "prod", nil, "lab@prod 1/1> "},
+		{answering(leader, nil, readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090[leader] t5 3/3> "},
+		{answering(candidate, down(2), readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090 t5 NO QUORUM 1/3> "},
+		{answering(leader, nil, "kv-0.kv-headless.production.svc.cluster.local"), "prod", nil, "lab@prod 1/1> "},
 	} {
 		if got := print.Uncolored(promptText(c.condition, c.where, c.running, 80)); got != c.want {
 			t.Errorf("the prompt is %q, want %q", got, c.want)
@@ -98,7 +98,7 @@ func TestPromptText(t *testing.T) {
 
 func TestGreeting(t *testing.T) {
 	t.Parallel()
-	healthy := lab(client.RoleLeader, nil, "n1", "n2", "n3")
+	healthy := answering(client.RoleLeader, nil, "n1", "n2", "n3")
 	for _, c := range []struct {
 		condition            condition.Condition
 		playground, newcomer bool
@@ -106,9 +106,9 @@ func TestGreeting(t *testing.T) {
 		want                 string
 	}{
 		{healthy, true, false, 1, "Cluster lab: n1 is the leader, 3 of 3 voters are up."},
-		{lab(client.RoleLeader, down(1), "n1", "n2", "n3"), true, false, 2,
+		{answering(client.RoleLeader, down(1), "n1", "n2", "n3"), true, false, 2,
 			"2 of 3 voters are up.\nn3 answers this shell, but"},
-		{lab(client.RoleCandidate, down(2), "n1", "n2", "n3"), false, false, 2,
+		{answering(client.RoleCandidate, down(2), "n1", "n2", "n3"), false, false, 2,
 			"Cluster lab has no leader; 1 of 3 voters are up."},
 		{condition.Condition{}, false, false, 2, "localhost:8080 does not answer"},
 		{condition.Condition{}, false, true, 2, "\n  kv repl localhost:8081"},

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/session/background"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
+	"kv/repl/lessons/fresh"
+	"kv/repl/session"
 )
 
 // playgroundName is the name of the cluster of every playground.
@@ -41,7 +41,7 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 	if err != nil || !isReset(p.reached, next) {
 		return false
 	}
-	background.In(env).End(background.Replaced)
+	session.WatchesIn(env).End(session.WatchReplaced)
 	_, _ = p.session.Ask(ctx, "load stop") // fails if none is running
 	p.cluster.Client.Reconnect()
 	fresh.Forget(env)

@@ -3,7 +3,7 @@ package repl
 import (
 	"testing"
 
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
 )
 
 func TestIsReset(t *testing.T) {

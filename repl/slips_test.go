@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/shelltest/transcript"
 )
 
 // TestSlipsShowTheWayOn: a line that a beginner tries gets advice, and no question that is asked in vain.

@@ -5,8 +5,8 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
+	"kv/repl/lessons/fresh"
 	"kv/repl/script"
 )
 

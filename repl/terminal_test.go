@@ -17,8 +17,8 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
-	"kv/repl/internal/lang/tabwait"
-	"kv/repl/ptytest"
+	"kv/repl/command"
+	"kv/repl/shelltest/ptytest"
 )
 
 const (
@@ -57,7 +57,7 @@ func shell() int {
 	defer s.Close()
 	ctx := context.Background()
 	if os.Getenv(shellPatientTab) != "" {
-		ctx = tabwait.With(ctx, time.Minute)
+		ctx = command.WithTabWait(ctx, time.Minute)
 	}
 	if err := Interactive(ctx, s, os.Stdin, os.Stdout, os.Getenv(shellHistory), "Welcome."); err != nil {
 		fmt.Println(err)

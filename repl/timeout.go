@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"kv/repl/cluster"
+	"kv/repl/builtin/cluster"
+	"kv/repl/builtin/trace"
 	"kv/repl/command"
-	"kv/repl/internal/session/observe"
-	"kv/repl/trace"
+	"kv/repl/session"
 )
 
 // outageLimit ends a command about the cluster at its -timeout if no majority is reachable. The timeout of the client
@@ -18,8 +18,8 @@ type outageLimit struct{}
 // ownTimeKey marks the context of `expect … within`, whose commands keep their time.
 type ownTimeKey struct{}
 
-// Observe implements observe.Observer.
-func (*outageLimit) Observe(ctx context.Context, c *observe.Command) context.Context {
+// Observe implements session.Observer.
+func (*outageLimit) Observe(ctx context.Context, c *session.Command) context.Context {
 	if !c.Runs() || c.Env.Client == nil || ctx.Value(ownTimeKey{}) != nil {
 		return ctx
 	}
@@ -31,7 +31,7 @@ func (*outageLimit) Observe(ctx context.Context, c *observe.Command) context.Con
 		return ctx
 	}
 	ctx, stop := c.Env.Client.LimitOutage(ctx, timeout)
-	c.OnEnd(func(observe.Result) { stop() })
+	c.OnEnd(func(session.Result) { stop() })
 	return ctx
 }
 

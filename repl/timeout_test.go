@@ -11,9 +11,9 @@ import (
 
 	"kv/client"
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // startImpatient causes faults in a playground of three, and returns a shell with -timeout 1s that does not know them.

@@ -12,9 +12,9 @@ import (
 	"kv/client"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
-	"kv/repl/internal/shelltest/truth"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/truth"
 )
 
 var (

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
+	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 

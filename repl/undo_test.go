@@ -14,8 +14,8 @@ import (
 	"kv/client"
 	"kv/node"
 	kvv1 "kv/proto/kv/v1"
-	"kv/repl/internal/session/observe"
 	"kv/repl/print"
+	"kv/repl/session"
 )
 
 // youngAndCompacted runs a test on a new cluster, and on one whose history is compacted before each line, as that of a
@@ -228,7 +228,7 @@ func TestInterruptedLargeRestoreKeepsItsUndo(t *testing.T) {
 			}
 			return nil
 		}
-		p.session.Run(observe.With(ctx, onRequest(count)), "restore $dir/a -y")
+		p.session.Run(session.WithObserver(ctx, onRequest(count)), "restore $dir/a -y")
 		p.shown = out.String()
 		p.pastes("")
 		p.types("expect get precious == 1; expect list a/ -count == 0", 0)
@@ -236,9 +236,9 @@ func TestInterruptedLargeRestoreKeepsItsUndo(t *testing.T) {
 }
 
 // onRequest sees the requests of each command, one at a time.
-type onRequest observe.RequestObserver
+type onRequest session.RequestObserver
 
-func (see onRequest) Observe(ctx context.Context, c *observe.Command) context.Context {
+func (see onRequest) Observe(ctx context.Context, c *session.Command) context.Context {
 	var mu sync.Mutex
 	c.OnRequest(func(call *kvv1.Call) func(string, bool) {
 		mu.Lock()

@@ -10,9 +10,9 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // screen is a terminal of 80 columns that knows how rows are erased.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"kv/repl/internal/session/background"
+	"kv/repl/session"
 )
 
 // showPause is the least time between two batches of changes, so that a person can still type during a flood.
@@ -16,7 +16,7 @@ const showPause = 50 * time.Millisecond
 // watchFeed prints the changes of the watches in the background above the prompt. While a command is running, the
 // changes wait in their bounded queue.
 type watchFeed struct {
-	watches *background.Watches
+	watches *session.Watches
 	above   func(string)
 	refresh func() // updates the prompt, which names the watches
 	closing chan struct{}
@@ -28,7 +28,7 @@ type watchFeed struct {
 }
 
 // showWatches begins to print the changes of watches. The caller must call close.
-func showWatches(watches *background.Watches, above func(string), refresh func()) *watchFeed {
+func showWatches(watches *session.Watches, above func(string), refresh func()) *watchFeed {
 	f := &watchFeed{watches: watches, above: above, refresh: refresh, closing: make(chan struct{})}
 	ready := make(chan struct{}, 1)
 	watches.Notify(func() {

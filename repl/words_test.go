@@ -10,9 +10,9 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // typist is a person at a prompt, who answers each question with no.

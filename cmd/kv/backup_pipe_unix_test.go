@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // pipeBackups runs lines of sh with a node that has the keys a and b.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // asProcessOne makes a command, with a parent if one is given, process 1 of a namespace with its own /proc.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // This file tries the prompt with the pipes, terminals, locales and slides that people have.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/client/etcdtest"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 func TestPromptOnEtcd(t *testing.T) {

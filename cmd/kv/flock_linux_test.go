@@ -15,7 +15,7 @@ import (
 	"github.com/creack/pty"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // This file runs the same jobs under flock(1) and under `kv lock`. docs/use/programs.md explains each difference.

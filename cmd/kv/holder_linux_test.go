@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 const closedWindow = "A closed window does not stop a node."

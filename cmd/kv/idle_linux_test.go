@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 var idlePrograms = flag.String("idle-programs", "", "builds of kv for BenchmarkIdlePrompt, as a list like $PATH")

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 	"kv/repl/syntax"
 )
 

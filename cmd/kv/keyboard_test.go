@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // This file lets tests type into real shells on a terminal, and see which words kv gets.

@@ -31,7 +31,7 @@ var exceptions = map[string]string{
 }
 
 // These packages start nodes for the tests of the shell.
-const transcripts, truth = "kv/repl/internal/shelltest/transcript", "kv/repl/internal/shelltest/truth"
+const transcripts, truth = "kv/repl/shelltest/transcript", "kv/repl/shelltest/truth"
 
 // restrictions say who may import what. A name that ends in "/..." stands for a package and all below it.
 var restrictions = []struct {
@@ -46,12 +46,12 @@ var restrictions = []struct {
 	{"google.golang.org/grpc/...",
 		[]string{"kv/proto/...", "kv/client/...", "kv/node/...", "kv/repl/load", transcripts, truth},
 		"the shell reaches a cluster through the client"},
-	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/internal/shelltest/transcript"},
+	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/shelltest/transcript"},
 		"etcd's API is translated at the edge"},
 	{"github.com/prometheus/...", []string{"kv/node/metrics"}, "a program that embeds a node need not link Prometheus"},
 	{"github.com/chzyer/readline", []string{"kv/repl/line"}, "the terminal is an argument"},
 	{"github.com/fatih/color", []string{"kv/repl/..."}, "only the shell draws"},
-	{"github.com/chromedp/...", []string{"kv/repl/internal/shelltest/browse"}, "a browser is for tests"},
+	{"github.com/chromedp/...", []string{"kv/repl/shelltest/browse"}, "a browser is for tests"},
 	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, "kv/cmd/..."},
 		"the parts of a member do not know the whole"},
 	{"kv/node/consensus", []string{"kv/node", "kv/node/internal/...", "kv/node/server", "kv/node/diag"},
@@ -77,9 +77,9 @@ var pure = map[string][]string{
 		"kv/node/clock", "kv/internal/wait", "kv/node/speed", "kv/node/speed",
 		"kv/proto/kv/v1", "kv/proto/kverr",
 	},
-	"kv/repl/line": {"kv/proto/...", "kv/repl/internal/system/hostshell"},
-	"kv/repl/internal/course/judge": {
-		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/internal/course/lessonfile", "kv/repl/print",
+	"kv/repl/line": {"kv/proto/...", "kv/repl/job"},
+	"kv/repl/lessons/judge": {
+		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/lessons/lessonfile", "kv/repl/print",
 	},
 	"kv/repl/syntax": {},
 }
@@ -210,7 +210,7 @@ func within(path string, patterns ...string) bool {
 // the client only, so that an environment without a Host is safe.
 func TestCommandsUseTheHost(t *testing.T) {
 	t.Parallel()
-	commands := []string{"kv/repl/keys", "kv/repl/users", "kv/repl/cluster", "kv/repl/trace", "kv/repl/playground", "kv/repl/chaos", "kv/repl/lessons"}
+	commands := []string{"kv/repl/builtin/keys", "kv/repl/builtin/users", "kv/repl/builtin/cluster", "kv/repl/builtin/trace", "kv/repl/builtin/faults", "kv/repl/builtin/chaos", "kv/repl/lessons"}
 	for _, p := range packages(t) {
 		for _, path := range p.Imports {
 			if slices.Contains(commands, p.ImportPath) && slices.Contains([]string{"os", "os/exec", "net", "net/http"}, path) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // Under the name go, the test binary does what `go run PACKAGE ARGUMENT…` does once it has compiled kv.

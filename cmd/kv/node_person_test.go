@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // typeIn opens a terminal of 80 columns whose home and working directory are dir, and types a line there.

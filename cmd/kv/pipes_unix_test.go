@@ -24,7 +24,7 @@ import (
 	"kv/internal/textfile"
 	"kv/node"
 	"kv/node/nodetest/testsched"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // namedPipe is a named pipe that a password manager serves.

@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"kv/repl"
-	"kv/repl/chaos"
+	"kv/repl/builtin/chaos"
 	"kv/repl/command"
 	"kv/repl/page"
 	"kv/repl/script"

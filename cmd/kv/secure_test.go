@@ -14,7 +14,7 @@ import (
 	"kv/internal/pki"
 	"kv/node/auth"
 	"kv/repl/print"
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // account is the environment of a person, with a configuration directory for logins.

@@ -275,7 +275,7 @@ func TestPlaygroundFlags(t *testing.T) {
 	call(t, "", "playground", "leader").expect(t, 2, `unexpected argument "leader"`)
 }
 
-// TestChaos runs on playgrounds of all sizes. More of it is in repl/chaos and .ci/chaos.
+// TestChaos runs on playgrounds of all sizes. More of it is in repl/builtin/chaos and .ci/chaos.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range testsched.Size(t, []string{"1", "5"}, []string{"1", "5", "9"}) {

@@ -10,7 +10,7 @@ import (
 	"os/signal"
 	"path/filepath"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // terminalPrograms are the programs that share a terminal with kv in these tests.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // This file runs playgrounds and real nodes side by side, on their usual ports.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/ptytest"
+	"kv/repl/shelltest/ptytest"
 )
 
 // interactiveBash returns the command for an interactive bash in which kv is a command.

@@ -24,7 +24,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
-	"kv/repl/chaos"
+	"kv/repl/builtin/chaos"
 	"kv/repl/command"
 )
 

@@ -3,8 +3,6 @@ package command
 import (
 	"context"
 	"flag"
-
-	"kv/repl/internal/lang/signature"
 )
 
 // On returns the command as if @member followed its arguments, or nil if it does not take that. A command takes it if
@@ -25,7 +23,7 @@ func (c *Command) addressable(f *flag.FlagSet) bool {
 
 func (c *Command) takesMember() bool {
 	params := c.signature()
-	return len(params) == 1 && params[0].Name == signature.Member && params[0].Optional && !params[0].Repeated && !c.Writes
+	return len(params) == 1 && params[0].Name == Member && params[0].Optional && !params[0].Repeated && !c.Writes
 }
 
 // address turns @MEMBER and @all after the arguments into flags and arguments. @all stands for the flag -all.

@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-
-	"kv/repl/internal/lang/signature"
 )
 
 // Command is something a person can type.
@@ -129,7 +127,7 @@ func (c *Command) flags(common func(*flag.FlagSet)) (*flag.FlagSet, Run) {
 	return f, run
 }
 
-func (c *Command) signature() signature.Signature { return signature.Parse(c.Args) }
+func (c *Command) signature() Signature { return ParseSignature(c.Args) }
 
 // Wraps reports whether the last argument is another command that this one runs.
 func (c *Command) Wraps() bool { return c.signature().Wraps() }
@@ -147,7 +145,7 @@ func (c *Command) Usage() string {
 }
 
 // synopsis returns arguments and flags in the order in which they are typed.
-func (c *Command) synopsis(args signature.Signature, includes func(flag string) bool) string {
+func (c *Command) synopsis(args Signature, includes func(flag string) bool) string {
 	var flags []string
 	all, _ := c.flags(nil)
 	visible(all, func(f *flag.Flag) {

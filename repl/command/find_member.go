@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"kv/internal/dial"
-	"kv/repl/internal/lang/signature"
-	"kv/repl/internal/lang/whois"
 )
 
 // findMember lets the flag -at, and a first argument of the type MEMBER, be any word that package whois knows. Run
@@ -19,7 +17,7 @@ func (c *Command) findMember(f *flag.FlagSet, call *Call) {
 		call.Run = withMember(call.Run, at.Value.String(), func(name string, _ []string) error {
 			return at.Value.Set(name)
 		})
-	case len(call.Args) > 0 && params[0].Name == signature.Member && !c.Writes && needsFinding(call.Args[0]):
+	case len(call.Args) > 0 && params[0].Name == Member && !c.Writes && needsFinding(call.Args[0]):
 		call.Run = withMember(call.Run, call.Args[0], func(name string, args []string) error {
 			args[0] = name
 			return nil
@@ -27,17 +25,17 @@ func (c *Command) findMember(f *flag.FlagSet, call *Call) {
 	}
 }
 
-func takesMemberValue(f *flag.Flag) bool { return f.Usage == Hidden || accepted(f) == signature.Member }
+func takesMemberValue(f *flag.Flag) bool { return f.Usage == Hidden || accepted(f) == Member }
 
 // needsFinding reports whether the client may not know a word. It knows names, and asks whoever answers at HOST:PORT.
 func needsFinding(word string) bool {
-	return whois.NodeOf(word) != word || (!whois.IsName(word) && dial.Address(word) != word)
+	return NodeOf(word) != word || (!IsMemberName(word) && dial.Address(word) != word)
 }
 
 // withMember returns a function that finds the member for a word, hands its name to set, and then calls run.
 func withMember(run Run, word string, set func(name string, args []string) error) Run {
 	return func(ctx context.Context, env *Env, args []string) (any, error) {
-		cluster := whois.Cluster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
+		cluster := Roster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
 		names, err := cluster.Find(ctx, word)
 		if err != nil {
 			return nil, err

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"kv/internal/words"
-	"kv/repl/internal/lang/paste"
+
 	"kv/repl/syntax"
 )
 
@@ -139,7 +139,7 @@ func fillLines(start, text string, values map[string]string, more []string) stri
 			}
 		}
 		args := len(words) - len(flags)
-		lines = append(lines, paste.Line(start, words[:args], append(words[args:], more...)))
+		lines = append(lines, PasteLine(start, words[:args], append(words[args:], more...)))
 	}
 	return strings.Join(lines, "; ")
 }

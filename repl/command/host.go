@@ -15,8 +15,7 @@ import (
 
 	"kv/internal/safefile"
 	"kv/internal/textfile"
-	"kv/repl/internal/system/hostshell"
-	"kv/repl/internal/system/job"
+	"kv/repl/job"
 )
 
 // Host is the machine that the shell runs on. Commands reach its files and programs through
@@ -115,7 +114,7 @@ func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 	if h == nil {
 		return nil, errNoHost
 	}
-	return hostshell.Command(line, args...), nil
+	return job.ShellCommand(line, args...), nil
 }
 
 // Run runs a program in a process group of its own and returns its exit code, as a shell reports it. The program gets the

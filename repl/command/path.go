@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-
-	"kv/repl/internal/lang/signature"
 )
 
 // beginsURL matches the scheme of a URL. A single letter is a drive of Windows.
@@ -64,13 +62,13 @@ func homeOf(name string) (string, error) {
 // valueOf returns what a word means as an argument or the value of a flag with a type such as FILE.
 func valueOf(kind, word string) (string, error) {
 	switch kind {
-	case signature.Directory:
+	case Directory:
 		// Earlier releases took the name as it is. If they have stored data there, a node must not start without it.
 		if _, err := os.Stat(word); err == nil {
 			return word, nil
 		}
 		return Path(word)
-	case signature.File, signature.Dir:
+	case File, Dir:
 		return Path(word)
 	default:
 		return word, nil

@@ -3,8 +3,6 @@ package command
 import (
 	"slices"
 	"strings"
-
-	"kv/repl/internal/lang/paste"
 )
 
 // fillers are the words that a person puts before the name of a command, as in `show leader` and `who is the leader?`.
@@ -31,7 +29,7 @@ func (t Table) phraseHint(start string, words []string) string {
 		return ""
 	}
 	for _, word := range rest {
-		meant = append(meant, paste.Word(word))
+		meant = append(meant, PasteWord(word))
 	}
 	return "write `" + start + strings.Join(meant, " ") + "`"
 }

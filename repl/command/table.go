@@ -8,9 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/repl/internal/data/keyspace"
-	"kv/repl/internal/lang/signature"
-	"kv/repl/internal/lang/tabwait"
+	"kv/repl/keyspace"
 )
 
 // Table is all commands of a shell, in groups.
@@ -106,10 +104,10 @@ func (t Table) family(first string) []string {
 type place struct {
 	command *Command
 	flags   *flag.FlagSet
-	given   []string            // names of the flags that were given
-	args    signature.Signature // the arguments that may follow
-	value   string              // the name of the value that the last flag waits for, "" if none does
-	ended   bool                // -- has ended the flags
+	given   []string  // names of the flags that were given
+	args    Signature // the arguments that may follow
+	value   string    // the name of the value that the last flag waits for, "" if none does
+	ended   bool      // -- has ended the flags
 }
 
 // place returns the place after words. common defines the flags that all commands share; it may be nil.
@@ -186,7 +184,7 @@ func (t Table) HelpLine(words []string, word string, common func(*flag.FlagSet))
 		return help
 	case len(p.args) == 0:
 		return ""
-	case p.args[0].Name == signature.Command:
+	case p.args[0].Name == CommandParam:
 	case p.command.Name == "" && len(words) > 0: // the second word of a name
 		name = []string{words[len(words)-1], word}
 	default:
@@ -242,7 +240,7 @@ func withoutFlags(f *flag.FlagSet, names []string) []string {
 
 // words returns what may stand for the name of an argument.
 func (t Table) words(ctx context.Context, env *Env, c *Command, name, part string) []string {
-	brief, cancel := tabwait.Limit(ctx, completeWait)
+	brief, cancel := LimitTabWait(ctx, completeWait)
 	defer cancel()
 	if c.Words != nil {
 		if found := c.Words(brief, env, name); found != nil {
@@ -250,28 +248,28 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 		}
 	}
 	switch name {
-	case signature.Command:
+	case CommandParam:
 		return t.names()
-	case signature.Key, signature.Prefix, signature.Pattern, signature.From, signature.To:
+	case Key, Prefix, Pattern, From, To:
 		return keys(ctx, env, part)
-	case signature.Member:
+	case Member:
 		if env.Client == nil {
 			return nil
 		}
 		m, _ := env.Client.Members(brief) // without an answer there is nothing to offer
 		return m.Names()
-	case signature.Node:
+	case Node:
 		if env.Playground != nil {
 			return env.Playground.Names()
 		}
 		if env.Remote != nil { // the playground is in another process
-			return t.words(ctx, env, c, signature.Member, part)
+			return t.words(ctx, env, c, Member, part)
 		}
 		return nil
-	case signature.File, signature.Dir, signature.Directory:
+	case File, Dir, Directory:
 		return env.Host.Paths(part)
 	}
-	return signature.Choices(name)
+	return Choices(name)
 }
 
 // keys returns the keys and folders that complete the last segment of part.
@@ -279,7 +277,7 @@ func keys(ctx context.Context, env *Env, part string) []string {
 	if env.Client == nil {
 		return nil
 	}
-	ctx, cancel := tabwait.Limit(ctx, keysWait)
+	ctx, cancel := LimitTabWait(ctx, keysWait)
 	defer cancel()
 	found, _ := keyspace.Complete(ctx, env.Client, part, mostWords) // without an answer there is nothing to offer
 	return found

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"kv/internal/words"
-	"kv/repl/internal/lang/signature"
 )
 
 // This file answers a flag that a command does not have. Most often another command has it, so the answer names what
@@ -25,12 +24,12 @@ var relatedFlags = [][]string{
 
 // flagArguments has the arguments by which some commands take what others take as the value of a flag.
 var flagArguments = map[string][]string{
-	"at":     {signature.Member, signature.Node},
-	"addr":   {signature.Member, "ADDRESS", "HOST:PORT"},
-	"file":   {signature.File},
-	"key":    {signature.Key},
+	"at":     {Member, Node},
+	"addr":   {Member, "ADDRESS", "HOST:PORT"},
+	"file":   {File},
+	"key":    {Key},
 	"lease":  {"ID"},
-	"prefix": {signature.Prefix},
+	"prefix": {Prefix},
 	"rev":    {"REV"},
 	"ttl":    {"TTL"},
 	"user":   {"USER"},
@@ -38,7 +37,7 @@ var flagArguments = map[string][]string{
 }
 
 // textArguments are the arguments that may well begin with a dash.
-var textArguments = []string{signature.Key, "VALUE", "TEXT", "ARGUMENT"}
+var textArguments = []string{Key, "VALUE", "TEXT", "ARGUMENT"}
 
 // adviseOnFlag adds to the error about an unknown flag what to write instead.
 func (c *Command) adviseOnFlag(usage *UsageError, f *flag.FlagSet, line []string) {

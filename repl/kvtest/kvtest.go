@@ -18,7 +18,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/internal/session/shared"
+	"kv/repl/session"
 )
 
 // timeout bounds the start, and the wait for a leader.
@@ -31,7 +31,7 @@ type Cluster struct {
 	Client *client.Client
 
 	t         testing.TB
-	loads     *shared.Keeper
+	loads     *session.Keeper
 	variables *variables
 }
 
@@ -72,7 +72,7 @@ func StartWith(t testing.TB, cfg playground.Config) *Cluster {
 		t.Fatalf("connect to the playground: %v", err)
 	}
 	t.Cleanup(func() { c.Close() })
-	loads := new(shared.Keeper)
+	loads := new(session.Keeper)
 	t.Cleanup(loads.Discard)
 	return &Cluster{Cluster: cluster, Client: c, t: t, loads: loads, variables: new(variables)}
 }
@@ -85,12 +85,12 @@ func StartWith(t testing.TB, cfg playground.Config) *Cluster {
 func (c *Cluster) Run(commands string) string {
 	c.t.Helper()
 	var out, errs strings.Builder
-	session := repl.New(repl.Config{Client: c.Client, Playground: c.Cluster, Out: &out, Err: &errs})
-	defer session.Close()
-	c.loads.Attach(session.Env)
-	defer c.variables.lend(session)()
-	session.Env.Patient = true
-	if code, _ := session.Run(context.Background(), commands); code != 0 { // not t.Context, which ends before the clean-up
+	shell := repl.New(repl.Config{Client: c.Client, Playground: c.Cluster, Out: &out, Err: &errs})
+	defer shell.Close()
+	c.loads.Attach(shell.Env)
+	defer c.variables.lend(shell)()
+	shell.Env.Patient = true
+	if code, _ := shell.Run(context.Background(), commands); code != 0 { // not t.Context, which ends before the clean-up
 		c.t.Fatalf("%s: %s", commands, &errs)
 	}
 	return strings.TrimSuffix(out.String(), "\n")

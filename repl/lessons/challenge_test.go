@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/course/judge"
+	"kv/repl/lessons/judge"
 )
 
 // ways has, for each challenge, a solution other than that of its file, and near misses.

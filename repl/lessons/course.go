@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/waiting"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
+	"kv/repl/session"
+
 	"kv/repl/print"
+	"kv/repl/waiting"
 )
 
 // course is what a session knows about lessons.
@@ -33,7 +33,7 @@ type course struct {
 var (
 	_ command.Closer   = (*course)(nil)
 	_ command.Statuser = (*course)(nil)
-	_ observe.Observer = (*course)(nil)
+	_ session.Observer = (*course)(nil)
 	_ command.Expander = (*course)(nil)
 )
 
@@ -106,7 +106,7 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 // beginNext starts the lesson after the last one, or at first the first one that is not done.
 func (c *course) beginNext(ctx context.Context, env *command.Env) error {
 	if c.reached == nil {
-		return c.begin(ctx, env, firstOpen(command.Of[shared.LessonsDone](env.State).Names()), 0)
+		return c.begin(ctx, env, firstOpen(command.Of[session.LessonsDone](env.State).Names()), 0)
 	}
 	if c.reached.next() == nil {
 		return command.NotFound("the course ends with the %s; `learn` lists the lessons", c.reached.heading())

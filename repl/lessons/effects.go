@@ -12,13 +12,13 @@ import (
 
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/course/slowmotion"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/waiting"
+	"kv/repl/lab"
+	"kv/repl/lessons/fresh"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
+	"kv/repl/session"
+	"kv/repl/waiting"
 )
 
 // optionalWait bounds the time for which a person waits for an expectation that nothing depends on.
@@ -110,7 +110,7 @@ func (r *run) recheck(e judge.Recheck) judge.Rechecked {
 
 func (r *run) wrapUp(e judge.WrapUp) (result judge.WrappedUp) {
 	if e.Earned && r.lesson.number > 0 {
-		if err := command.Of[shared.LessonsDone](r.env.State).Add(r.lesson.Name); err != nil {
+		if err := command.Of[session.LessonsDone](r.env.State).Add(r.lesson.Name); err != nil {
 			result.Problem = fmt.Sprintf("\nThe next shell will not know that this lesson is done: %v\n", err)
 		}
 	}
@@ -134,7 +134,7 @@ func await(ctx context.Context, env *command.Env, e judge.Await) error {
 // perform shows a command and runs it, once a second until it ends as it should or its time is over.
 func perform(ctx context.Context, env *command.Env, e judge.Perform) error {
 	in := e.Instruction
-	if pace, _ := slowmotion.Of(env).Pace(); pace > 0 && e.Strict {
+	if pace, _ := lab.MotionOf(env).Pace(); pace > 0 && e.Strict {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, slowWait)
 		defer cancel()

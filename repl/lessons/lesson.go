@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"kv/repl/command"
-	"kv/repl/internal/course/lessonfile"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 )
 

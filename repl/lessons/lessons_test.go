@@ -12,20 +12,20 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/nodetest/testsched"
-	"kv/repl/chaos"
-	"kv/repl/cluster"
+	"kv/repl/builtin/chaos"
+	"kv/repl/builtin/cluster"
+	"kv/repl/builtin/faults"
+	"kv/repl/builtin/keys"
+	"kv/repl/builtin/trace"
 	"kv/repl/command"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/shelltest/transcript"
-	"kv/repl/keys"
-	"kv/repl/playground"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/trace"
+	"kv/repl/shelltest/transcript"
 )
 
 var table = command.Table{{Commands: keys.Commands}, {Commands: cluster.Commands}, {Commands: trace.Commands},
-	{Commands: playground.Commands}, {Commands: chaos.Commands}, {Commands: Commands}}
+	{Commands: faults.Commands}, {Commands: chaos.Commands}, {Commands: Commands}}
 
 // student is a session on a playground, and what it prints.
 type student struct {

@@ -17,7 +17,7 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/proto/fault"
-	"kv/repl/internal/course/lessonfile"
+	"kv/repl/lessons/lessonfile"
 )
 
 var (

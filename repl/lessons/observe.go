@@ -9,24 +9,24 @@ import (
 
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/course/slowmotion"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/lab"
+	"kv/repl/lessons/fresh"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
+	"kv/repl/session"
+
+	"kv/repl/condition"
 )
 
 // Observe notes what a command does, and has it judged when it ends.
-func (c *course) Observe(ctx context.Context, o *observe.Command) context.Context {
+func (c *course) Observe(ctx context.Context, o *session.Command) context.Context {
 	if ctx.Value(unseenKey{}) != nil && isStaleRead(o.Parsed) {
 		o.Env.History = nil
 	}
 	switch {
 	case o.Asked:
 	case o.Parsed == nil:
-		o.AfterEnd(func(result observe.Result) {
+		o.AfterEnd(func(result session.Result) {
 			if r, _ := c.current(); r != nil && result.Err != nil {
 				_ = r.send(ctx, o.Env, judge.LineRefused{}) // it fails only if the lesson was stopped
 			}
@@ -54,7 +54,7 @@ func isStaleRead(p *command.Parsed) bool {
 }
 
 // follow has a command judged if a lesson is being taken, and notes whose keys it writes.
-func (c *course) follow(ctx context.Context, o *observe.Command) context.Context {
+func (c *course) follow(ctx context.Context, o *session.Command) context.Context {
 	cmd, isLessons := judge.Command{}, false
 	r, state := c.current()
 	if r != nil {
@@ -66,7 +66,7 @@ func (c *course) follow(ctx context.Context, o *observe.Command) context.Context
 	}
 	replaces := o.Parsed.Name == "arrange" && o.Env.Person() && (r == nil || !r.lesson.uses("arrange"))
 	tapped, collected := fresh.CollectWrites(ctx)
-	o.AfterEnd(func(result observe.Result) {
+	o.AfterEnd(func(result session.Result) {
 		for _, w := range collected() {
 			fresh.OwnersOf(o.Env).Note(w, isLessons)
 			cmd.Sent = append(cmd.Sent, judge.Write{Keys: w.Keys, Succeeded: w.Succeeded})
@@ -100,7 +100,7 @@ func (c *course) endForArrange(ctx context.Context, unfinished bool) bool {
 
 // describe returns a command as the judge needs it. Its keys are the lesson's if a step has a command with these
 // arguments.
-func describe(o *observe.Command, l *lessonfile.Lesson) (cmd judge.Command, isLessons bool) {
+func describe(o *session.Command, l *lessonfile.Lesson) (cmd judge.Command, isLessons bool) {
 	cmd = judge.Command{Text: o.Text, Resolved: make(map[string]lessonfile.Action)}
 	cmd.Action, _ = lessonfile.ActionOf(o.Env.Parse, o.Parsed) // the command reports that error
 	for _, in := range l.Instructions(len(l.Steps))[len(l.Prepare):] {
@@ -127,7 +127,7 @@ func situationOf(env *command.Env) judge.Situation {
 	if a, isArranged := p.Arranged(); isArranged {
 		s[judge.Property{Kind: "arrangement"}] = fmt.Sprint(a)
 	}
-	if command.Of[shared.Load](env.State).Load() {
+	if command.Of[session.Load](env.State).Load() {
 		s[judge.Property{Kind: "load"}] = "on"
 	}
 	return s
@@ -140,6 +140,6 @@ func runningNodes(p *playground.Cluster) []string {
 
 // isPaused reports whether messages are held, and no slow motion delivers them.
 func isPaused(env *command.Env) bool {
-	pace, _ := slowmotion.Of(env).Pace()
+	pace, _ := lab.MotionOf(env).Pace()
 	return pace == 0 && env.Playground.Network().Clock().Paused()
 }

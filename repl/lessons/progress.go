@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
 )
 
 // Progress is how far a session is in its lesson.

@@ -10,12 +10,12 @@ import (
 	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/condition"
-	"kv/repl/internal/trouble/waiting"
+	"kv/repl/condition"
+	"kv/repl/lessons/fresh"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
+	"kv/repl/session"
+	"kv/repl/waiting"
 )
 
 // One mechanism starts a lesson, goes back, and leads out of every dead end: playUpTo.
@@ -47,7 +47,7 @@ func (r *run) replay(learner *call, e judge.Replay) judge.Replayed {
 // playUpTo gives a bound lesson a fresh or else a repaired cluster. Then it runs the preparation and the steps before
 // one, and prints nothing. It returns the lesson with the values of its variables.
 func playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, isFresh bool) (*lessonfile.Lesson, error) {
-	defer command.Of[shared.Preparations](env.State).Begin()()
+	defer command.Of[session.Preparations](env.State).Begin()()
 	if err := renew(ctx, env, l.Nodes, isFresh); err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func playAll(ctx context.Context, env *command.Env, script []lessonfile.Instruct
 		onlyLooks := isTyped && !in.Action.Changes() && in.Within == 0
 		ctx := ctx
 		if isTyped {
-			ctx = shared.Replaying(ctx, shared.Replayed{Step: script[0].Line, Command: in.Command})
+			ctx = session.Replaying(ctx, session.Replayed{Step: script[0].Line, Command: in.Command})
 		}
 		var err error
 		switch {

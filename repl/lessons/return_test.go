@@ -12,10 +12,10 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/shared"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
+	"kv/repl/session"
+
 	"kv/repl/print"
 )
 
@@ -237,9 +237,9 @@ func TestBackAndAgain(t *testing.T) {
 // crashWatcher notes, for each `kill` that a lesson runs unseen, whether the page knows it to be a preparation.
 type crashWatcher struct{ announced []bool }
 
-func (w *crashWatcher) Observe(ctx context.Context, c *observe.Command) context.Context {
+func (w *crashWatcher) Observe(ctx context.Context, c *session.Command) context.Context {
 	if c.Asked && c.Runs() && c.Parsed.Name == "kill" {
-		_, ongoing := command.Of[shared.Preparations](c.Env.State).Count()
+		_, ongoing := command.Of[session.Preparations](c.Env.State).Count()
 		w.announced = append(w.announced, ongoing)
 	}
 	return ctx
@@ -250,8 +250,8 @@ func TestReplayIsPreparation(t *testing.T) {
 	asPerson(t, func(s *student) {
 		var w crashWatcher
 		s.types("learn 1.2; learn skip; learn skip")
-		s.session.Run(observe.With(s.t.Context(), &w), "learn again")
-		_, ongoing := command.Of[shared.Preparations](s.session.Env.State).Count()
+		s.session.Run(session.WithObserver(s.t.Context(), &w), "learn again")
+		_, ongoing := command.Of[session.Preparations](s.session.Env.State).Count()
 		if ongoing || !slices.Equal(w.announced, []bool{true}) {
 			s.t.Errorf("announced: %v; still going on: %t", w.announced, ongoing)
 		}

@@ -10,12 +10,12 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/waiting"
+	"kv/repl/lessons/fresh"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
+	"kv/repl/session"
+	"kv/repl/waiting"
 )
 
 // catchUpTimeout bounds the wait for a node that has all keys. It is longer than an election.
@@ -199,7 +199,7 @@ func (r *run) leaveHealthy() string {
 
 // renew makes the cluster one of so many healthy nodes, which n1 leads. If isFresh is set, it is a new and empty one.
 func renew(ctx context.Context, env *command.Env, size int, isFresh bool) error {
-	defer command.Of[shared.Preparations](env.State).Begin()()
+	defer command.Of[session.Preparations](env.State).Begin()()
 	if isFresh {
 		return reset(ctx, env, size)
 	}

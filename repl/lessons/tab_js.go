@@ -2,7 +2,7 @@ package lessons
 
 import (
 	"kv/repl/command"
-	"kv/repl/internal/session/shared"
+	"kv/repl/session"
 )
 
 // Give lets `learn FILE` start a lesson in a browser tab, which has no files. Call it before the first command.
@@ -15,5 +15,5 @@ func GiveStep(s *command.State, step int) { command.Of[course](s).firstStep = st
 // KeepDone lets a browser tab remember the finished lessons. done has the names of those from earlier visits, and save
 // is called for each lesson that is finished from now on. Call KeepDone before the first command.
 func KeepDone(s *command.State, done []string, save func(name string)) {
-	command.Of[shared.LessonsDone](s).KeepWith(done, save)
+	command.Of[session.LessonsDone](s).KeepWith(done, save)
 }

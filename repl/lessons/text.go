@@ -7,8 +7,8 @@ import (
 
 	"github.com/fatih/color"
 
-	"kv/repl/internal/course/judge"
-	"kv/repl/internal/course/lessonfile"
+	"kv/repl/lessons/judge"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/repl/command"
-	"kv/repl/internal/course/lessonfile"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/course/lessonfile"
+	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"kv/internal/safefile"
-	"kv/repl/internal/system/hostshell"
+	"kv/repl/job"
 )
 
 // beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.
@@ -35,8 +35,8 @@ func (e *Editor) EditFile(name string, text []byte) ([]byte, error) {
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		return nil, fmt.Errorf("write temporary file: %w", err)
 	}
-	command := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), hostshell.DefaultEditor)
-	editor := hostshell.Editor(command, file, dir.Lock)
+	command := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), job.DefaultEditor)
+	editor := job.Editor(command, file, dir.Lock)
 	editor.Stdin, editor.Stdout, editor.Stderr = e.cfg.In, e.cfg.Out, e.cfg.Out
 	failed := editor.Run()
 	_ = e.restore() // an editor that was killed leaves its own settings

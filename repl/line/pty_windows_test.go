@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/windows"
 
-	"kv/repl/internal/shelltest/testfilter"
+	"kv/repl/shelltest/testfilter"
 )
 
 // Settings of $EDITOR.

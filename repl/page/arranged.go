@@ -9,8 +9,7 @@ import (
 	"kv/node/playground/faultnet"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/course/ballots"
-	"kv/repl/internal/course/examlogs"
+	"kv/repl/lab"
 )
 
 // arranged describes a cluster that `arrange` has started.
@@ -29,7 +28,7 @@ type impossible struct {
 	PossibleWith int    `json:"possible_with"` // a larger number of nodes; 0 if none is known
 }
 
-// vote is a ballots.Ballot.
+// vote is a lab.Ballot.
 type vote struct {
 	Voter     string `json:"voter"`
 	Candidate string `json:"candidate"`
@@ -58,10 +57,10 @@ func arrangedOf(env *command.Env) *arranged {
 	}
 	a := &arranged{Term: slices.Max(slices.Concat(given.Logs...)), Paper: given.PaperRules, Votes: []vote{}}
 	if why := given.Warning(); why != "" {
-		a.Impossible = &impossible{len(given.Logs), why, examlogs.PossibleWith(given.Logs)}
+		a.Impossible = &impossible{len(given.Logs), why, lab.LogsPossibleWith(given.Logs)}
 	}
 	last := func(e faultnet.Entry) lastEntry { return lastEntry{e.Index, e.Term} }
-	for _, b := range ballots.Of(env).Ballots() {
+	for _, b := range lab.BallotsOf(env).Ballots() {
 		a.Votes = append(a.Votes, vote{
 			Voter: b.Voter, Candidate: b.Candidate, Term: b.Term, PreVote: b.PreVote, Granted: b.Granted,
 			Reason: b.Reason, VoterLast: last(b.VoterLast), CandidateLast: last(b.CandidateLast),

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"kv/repl"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/page"
+	"kv/repl/shelltest/transcript"
 )
 
 // BenchmarkOpenPage measures the processor time of an idle playground whose page is open. An operation is one second.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"kv/proto/kverr"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

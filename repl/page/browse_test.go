@@ -11,9 +11,9 @@ import (
 	"kv/client"
 	"kv/node/nodetest/testsched"
 	"kv/repl"
-	"kv/repl/internal/shelltest/browse"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/page"
+	"kv/repl/shelltest/browse"
+	"kv/repl/shelltest/transcript"
 )
 
 // TestQueries: what is typed into the browser of keys is never syntax, and only reads.

@@ -12,9 +12,9 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"
 	"kv/repl/script"
+	"kv/repl/shelltest/browse"
 	"kv/repl/syntax"
 )
 

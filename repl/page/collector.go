@@ -12,13 +12,13 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/course/slowmotion"
-	"kv/repl/internal/session/requests"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/lab"
+	"kv/repl/lessons/fresh"
+
+	"kv/repl/builtin/trace"
+	"kv/repl/condition"
 	"kv/repl/lessons"
-	"kv/repl/trace"
+	"kv/repl/session"
 )
 
 // collector puts the frames of one browser together. Goroutines ask the members, so that one that does not answer
@@ -80,7 +80,7 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 	c.known = make(chan struct{})
 	c.answer = sync.OnceFunc(func() { close(c.known) })
 	if env.Playground != nil {
-		c.flow = newFlow(env.Playground, slowmotion.Of(env))
+		c.flow = newFlow(env.Playground, lab.MotionOf(env))
 	}
 	c.asking.Go(func() { c.every(c.ctx, statusEvery, c.askCluster) })
 	c.asking.Go(func() {
@@ -240,7 +240,7 @@ func (c *collector) frame() frame {
 			f.Writes = c.writes.second
 		}
 	}
-	f.keyList, f.Load = c.keys, command.Of[shared.Load](c.env.State).Load()
+	f.keyList, f.Load = c.keys, command.Of[session.Load](c.env.State).Load()
 	if f.TimersWait {
 		c.heldAt = time.Now()
 	}
@@ -252,7 +252,7 @@ func (c *collector) frame() frame {
 		c.endTerms(f.Leaders, now)
 	}
 	f.Cluster, f.ClusterName = c.clusterID, c.cluster.ClusterName
-	f.Request = c.request.next(requests.Of(c.env).Last(), f.Members, c.cluster)
+	f.Request = c.request.next(RequestsOf(c.env).Last(), f.Members, c.cluster)
 	if f.StatusOnly {
 		f.Now = c.headlineOfStatus(now)
 		return f

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"kv/repl/internal/data/keyspace"
+	"kv/repl/keyspace"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"kv/repl"
-	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/shelltest/transcript"
 )
 
 func TestCompletionOfKeys(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
 )
 
 // assess returns the condition of the cluster. c.mu is held.

@@ -12,8 +12,8 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/browse"
 	"kv/repl/lessons"
+	"kv/repl/shelltest/browse"
 )
 
 var (

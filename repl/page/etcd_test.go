@@ -16,10 +16,10 @@ import (
 	"kv/client"
 	"kv/client/etcdtest"
 	"kv/repl"
-	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/browse"
 )
 
 // shellOn returns a session on an etcd, and runs commands in it.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 // onLaptopAndPhone runs a test once in each of the two smallest windows. look checks the picture, and saves it.

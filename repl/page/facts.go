@@ -7,8 +7,8 @@ import (
 
 	"kv/client"
 	"kv/node/playground/faultnet"
-	"kv/repl/internal/course/ballots"
-	"kv/repl/internal/course/figure2"
+	"kv/repl/condition"
+	"kv/repl/lab"
 )
 
 // fact is a line of what a click on a member or a message shows. Names are those of figure 2 in the Raft paper.
@@ -53,10 +53,10 @@ func raftStateOf(r *client.RaftState) *raftState {
 }
 
 func factsOfMember(s client.Status) []fact {
-	votesName, votes := figure2.Votes(s.Raft)
-	next, match := figure2.Indexes(s.Raft)
+	votesName, votes := condition.Votes(s.Raft)
+	next, match := condition.Indexes(s.Raft)
 	return known([]fact{
-		{"currentTerm", fmt.Sprint(s.Term)}, {"votedFor", figure2.VotedFor(s.Raft)}, {votesName, votes},
+		{"currentTerm", fmt.Sprint(s.Term)}, {"votedFor", condition.VotedFor(s.Raft)}, {votesName, votes},
 		{"commitIndex", fmt.Sprint(s.CommitIndex)}, {"lastApplied", fmt.Sprint(s.AppliedIndex)},
 		{"nextIndex", next}, {"matchIndex", match},
 	})
@@ -96,7 +96,7 @@ func describe(m faultnet.Message) description {
 			d.Fields[f.Name] = f.Value
 		}
 	}
-	d.WhyGranted = ballots.WhyGranted(m)
+	d.WhyGranted = lab.WhyGranted(m)
 	d.Facts = known(append(facts, fact{"reason", cmp.Or(m.Reason, d.WhyGranted)}))
 	return d
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 //go:embed testdata/first.js

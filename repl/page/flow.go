@@ -6,7 +6,7 @@ import (
 
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
-	"kv/repl/internal/course/slowmotion"
+	"kv/repl/lab"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 type flow struct {
 	cluster *playground.Cluster
 	network *faultnet.Network // of the cluster
-	motion  *slowmotion.Motion
+	motion  *lab.Motion
 	watch   *faultnet.Watch // nil between two samples
 	skip    int             // frames until the next sample
 	last    []message
@@ -36,7 +36,7 @@ type kindOnLink struct {
 	response, granted bool
 }
 
-func newFlow(cluster *playground.Cluster, motion *slowmotion.Motion) *flow {
+func newFlow(cluster *playground.Cluster, motion *lab.Motion) *flow {
 	f := &flow{cluster: cluster, network: cluster.Network(), motion: motion}
 	f.beginWatch()
 	return f

@@ -11,7 +11,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/data/keyspace"
+	"kv/repl/keyspace"
 )
 
 const (

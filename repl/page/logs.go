@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	kvv1 "kv/proto/kv/v1"
-	"kv/repl/trace"
+	"kv/repl/builtin/trace"
 )
 
 // logState is the end of a member's log.

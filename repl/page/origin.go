@@ -4,9 +4,9 @@ import (
 	"context"
 	"sync"
 
-	"kv/repl/internal/course/fresh"
-	"kv/repl/internal/session/observe"
 	"kv/repl/lessons"
+	"kv/repl/lessons/fresh"
+	"kv/repl/session"
 )
 
 // origin says how a new playground gets to where a line has led, if that line has replaced the cluster. Earlier lines
@@ -29,13 +29,13 @@ type originFinder struct {
 
 type nestedKey struct{}
 
-// Observe implements observe.Observer. It leaves out the commands that other commands run.
-func (f *originFinder) Observe(ctx context.Context, c *observe.Command) context.Context {
+// Observe implements session.Observer. It leaves out the commands that other commands run.
+func (f *originFinder) Observe(ctx context.Context, c *session.Command) context.Context {
 	if ctx.Value(nestedKey{}) != nil {
 		return ctx
 	}
 	ctx, replaced := fresh.Watch(ctx)
-	c.OnEnd(func(observe.Result) {
+	c.OnEnd(func(session.Result) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		// A step of a lesson may ask for a new cluster, and the later steps still need the lesson.
@@ -58,7 +58,7 @@ func (f *originFinder) origin() *origin {
 
 // originAfter returns the origin for a command that has replaced the cluster. What `learn next` or `learn back` does
 // depends on earlier commands, so the step that it has reached takes its place.
-func originAfter(c *observe.Command) *origin {
+func originAfter(c *session.Command) *origin {
 	if c.Parsed.Name != "learn" {
 		return &origin{Commands: []string{c.Text}}
 	}

@@ -17,9 +17,8 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/requests"
-	"kv/repl/internal/session/shared"
+	"kv/repl/session"
+
 	"kv/repl/lessons"
 	"kv/repl/print"
 )
@@ -94,7 +93,7 @@ func (s *server) open(env *command.Env) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.http == nil {
-		open := command.Of[shared.PagePort](env.State).Listen
+		open := command.Of[session.PagePort](env.State).Listen
 		if open == nil {
 			open = listen
 		}
@@ -104,7 +103,7 @@ func (s *server) open(env *command.Env) (string, error) {
 		}
 		s.env, s.host, s.token = env, listeners[0].Addr().String(), rand.Text()
 		s.jobs = make(map[uint64]*job)
-		requests.Of(env) // from now on it notes requests, so a browser that comes later sees one that is waiting
+		RequestsOf(env) // from now on it notes requests, so a browser that comes later sees one that is waiting
 		s.requests, s.cancel = context.WithCancel(context.Background())
 		s.http = &http.Server{
 			Handler: protect(s.routes()), ReadHeaderTimeout: requestTimeout, MaxHeaderBytes: 16 << 10,
@@ -119,7 +118,7 @@ func (s *server) open(env *command.Env) (string, error) {
 
 var (
 	_ command.Closer   = (*server)(nil)
-	_ observe.Observer = (*server)(nil)
+	_ session.Observer = (*server)(nil)
 )
 
 // Close ends the page. The session calls it at its end.
@@ -137,7 +136,7 @@ func (s *server) Close() {
 
 // Observe notes a command that is run in the shell or on the page. Single steps would push all others out of the list.
 // Before a command takes a node down, Observe also keeps the lastLogs.
-func (s *server) Observe(ctx context.Context, c *observe.Command) context.Context {
+func (s *server) Observe(ctx context.Context, c *session.Command) context.Context {
 	name := ""
 	if c.Parsed != nil {
 		name = c.Parsed.Name
@@ -148,7 +147,7 @@ func (s *server) Observe(ctx context.Context, c *observe.Command) context.Contex
 	if c.Asked || name == "deliver" {
 		return ctx
 	}
-	c.OnEnd(func(r observe.Result) {
+	c.OnEnd(func(r session.Result) {
 		if r.Declined {
 			return
 		}

@@ -25,11 +25,11 @@ import (
 	"kv/node/playground"
 	"kv/repl"
 	"kv/repl/command"
-	"kv/repl/internal/session/shared"
-	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/session"
+	"kv/repl/shelltest/transcript"
 )
 
 func TestMain(m *testing.M) {
@@ -401,7 +401,7 @@ func TestPreparationIsNotShown(t *testing.T) {
 		}
 		switch {
 		case end == nil && all(f):
-			end = command.Of[shared.Preparations](s.Env.State).Begin()
+			end = command.Of[session.Preparations](s.Env.State).Begin()
 			if code, _ := s.Run(t.Context(), "kill n2 n3 -y"); code != print.ExitOK {
 				t.Fatalf("exit code %d", code)
 			}
@@ -429,7 +429,7 @@ func TestViewerLeaves(t *testing.T) {
 	stacks := make([]byte, 8<<20)
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 		running := string(stacks[:runtime.Stack(stacks, true)])
-		if !strings.Contains(running, "repl/page.(*collector)") && !strings.Contains(running, "repl/trace.") {
+		if !strings.Contains(running, "repl/page.(*collector)") && !strings.Contains(running, "repl/builtin/trace.") {
 			return
 		}
 		if time.Now().After(deadline) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 var picture = flag.String("picture", "", "write the moving picture of the README to this `file`; `make picture` does")

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"kv/node/playground"
-	"kv/repl/internal/course/examlogs"
+	"kv/repl/lab"
 	"kv/repl/lessons"
 )
 
@@ -36,7 +36,7 @@ func quotedLogs(step *lessons.Progress, p *playground.Cluster) []quotedLog {
 func firstLogsIn(text string) [][]uint64 {
 	parts := strings.Split(text, "`")
 	for i := 1; i < len(parts); i += 2 {
-		logs, err := examlogs.Parse(strings.Fields(parts[i]))
+		logs, err := lab.ParseLogs(strings.Fields(parts[i]))
 		if err == nil && len(logs) > 1 {
 			return logs
 		}

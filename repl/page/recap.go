@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync"
 
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/shared"
+	"kv/repl/session"
+
 	"kv/repl/print"
 )
 
@@ -22,20 +22,20 @@ type recap struct {
 }
 
 type replayedAnswer struct {
-	shared.Replayed
-	observe.Result
+	session.Replayed
+	session.Result
 }
 
-// Observe implements observe.Observer.
-func (r *recap) Observe(ctx context.Context, c *observe.Command) context.Context {
-	replayed, isReplayed := shared.ReplayedIn(ctx)
+// Observe implements session.Observer.
+func (r *recap) Observe(ctx context.Context, c *session.Command) context.Context {
+	replayed, isReplayed := session.ReplayedIn(ctx)
 	switch {
 	case !c.Asked: // the person sees this answer, and it is the newer one
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.answers = nil
 	case isReplayed && c.Runs() && c.Parsed.Name != "expect": // the command inside of it is observed, too
-		c.OnEnd(func(result observe.Result) { r.keep(replayedAnswer{replayed, result}) })
+		c.OnEnd(func(result session.Result) { r.keep(replayedAnswer{replayed, result}) })
 	}
 	return ctx
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/repl/command"
-	"kv/repl/internal/course/fresh"
+	"kv/repl/lessons/fresh"
 	"kv/repl/print"
 	"kv/repl/script"
 )

@@ -7,18 +7,17 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/repl/internal/session/requests"
 )
 
 // clientRequest is the last request of the shell's client.
 type clientRequest struct {
-	ID        uint64         `json:"id"`
-	Operation string         `json:"operation"`
-	Key       string         `json:"key"`
-	Value     string         `json:"value"`
-	Member    string         `json:"member"` // that was asked last; "" if its address is not a member's
-	State     requests.State `json:"state"`
-	Began     millis         `json:"began"`
+	ID        uint64       `json:"id"`
+	Operation string       `json:"operation"`
+	Key       string       `json:"key"`
+	Value     string       `json:"value"`
+	Member    string       `json:"member"` // that was asked last; "" if its address is not a member's
+	State     RequestState `json:"state"`
+	Began     millis       `json:"began"`
 	// SentAgain is set for a write whose first attempt got no OK, so that the client has made another.
 	SentAgain bool `json:"sent_again"`
 	// Index and Term are those of the entry that a put has become; 0 if none was seen.
@@ -38,7 +37,7 @@ type requestFollower struct {
 type position struct{ index, term uint64 }
 
 // next returns the last request as a frame shows it, nil for none. It must be called for each frame.
-func (f *requestFollower) next(r requests.Request, members []member, cluster client.Membership) *clientRequest {
+func (f *requestFollower) next(r Request, members []member, cluster client.Membership) *clientRequest {
 	if r.ID != f.shown.ID {
 		f.shown = clientRequest{
 			ID: r.ID, Operation: r.Operation, Key: shorten(r.Key), Value: shorten(r.Value), Began: millisOf(r.Began),
@@ -63,7 +62,7 @@ func (f *requestFollower) next(r requests.Request, members []member, cluster cli
 	if len(seen) > 0 {
 		f.known = seen
 	}
-	if r.ID == 0 || (r.Began.Before(f.since) && r.State != requests.Waiting) {
+	if r.ID == 0 || (r.Began.Before(f.since) && r.State != Waiting) {
 		return nil
 	}
 	f.since = slices.MinFunc([]time.Time{f.since, r.Began}, time.Time.Compare)
@@ -75,15 +74,15 @@ func (f *requestFollower) next(r requests.Request, members []member, cluster cli
 // The first frame has no frame to compare with. A put may be waiting by then, if the page has just connected, or if a
 // lesson has just prepared the cluster. Its entry is one that the leader has added and has not applied yet. An applied
 // entry could be that of an earlier put of the same value.
-func (f *requestFollower) isNew(e entry, m member, r requests.Request) bool {
+func (f *requestFollower) isNew(e entry, m member, r Request) bool {
 	if f.known != nil {
 		return !f.known[position{e.Index, e.Term}]
 	}
-	return r.State == requests.Waiting && m.Role == client.RoleLeader && e.Term == m.Term && e.Index > m.Applied
+	return r.State == Waiting && m.Role == client.RoleLeader && e.Term == m.Term && e.Index > m.Applied
 }
 
 // isPutOf reports whether an entry stores the key and the value of a request.
-func isPutOf(e entry, r requests.Request) bool {
+func isPutOf(e entry, r Request) bool {
 	return r.Operation == "put" && e.Put != nil && e.Put.Size == uint64(r.ValueSize) &&
 		isShownAs(r.Key, e.Put.Key) && isShownAs(r.Value, e.Put.Value)
 }

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/repl/internal/session/requests"
 )
 
 // A put may have its entry before the first frame. The entry of an earlier, equal put is not taken for it.
@@ -17,18 +16,18 @@ func TestEntryOfPutInFirstFrame(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name                string
-		state               requests.State
+		state               RequestState
 		role                client.Role
 		term, applied, want uint64
 	}{
-		{"the leader has stored it", requests.Waiting, client.RoleLeader, 2, 5, 6},
-		{"an earlier put was canceled", requests.Waiting, client.RoleLeader, 2, 4, 6},
-		{"it has not reached the leader", requests.Waiting, client.RoleLeader, 2, 6, 0},
-		{"a follower has not applied earlier puts", requests.Waiting, client.RoleFollower, 2, 4, 0},
-		{"a new leader has not applied earlier puts", requests.Waiting, client.RoleLeader, 3, 4, 0},
-		{"it has failed", requests.Failed, client.RoleLeader, 2, 5, 0},
+		{"the leader has stored it", Waiting, client.RoleLeader, 2, 5, 6},
+		{"an earlier put was canceled", Waiting, client.RoleLeader, 2, 4, 6},
+		{"it has not reached the leader", Waiting, client.RoleLeader, 2, 6, 0},
+		{"a follower has not applied earlier puts", Waiting, client.RoleFollower, 2, 4, 0},
+		{"a new leader has not applied earlier puts", Waiting, client.RoleLeader, 3, 4, 0},
+		{"it has failed", Failed, client.RoleLeader, 2, 5, 0},
 	} {
-		r := requests.Request{ID: 1, Operation: "put", Key: "city", Value: "Rome", ValueSize: 4, State: c.state}
+		r := Request{ID: 1, Operation: "put", Key: "city", Value: "Rome", ValueSize: 4, State: c.state}
 		members := []member{{Role: c.role, Term: c.term, logState: logState{Applied: c.applied, Log: log}}}
 		var follower requestFollower
 		for frame := 1; frame <= 2; frame++ {

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/shared"
+	"kv/repl/session"
+
 	"kv/repl/print"
 )
 
@@ -93,7 +93,7 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 // serve runs a line, and returns the last reply. A person's line waits while a lesson prepares the cluster. Otherwise
 // the line would disturb the lesson, or reach nodes that are being replaced.
 func (s *server) serve(ctx context.Context, guest command.Guest, line string) reply {
-	preparations := command.Of[shared.Preparations](s.env.State)
+	preparations := command.Of[session.Preparations](s.env.State)
 	if guest.Format == "" && preparations.Wait(ctx) != nil {
 		return reply{Output: "Canceled. " + command.Unchanged + "\n", Code: new(print.ExitFailed)}
 	}
@@ -101,7 +101,7 @@ func (s *server) serve(ctx context.Context, guest command.Guest, line string) re
 	began := millisOf(time.Now())
 	var replayed recap
 	var finder originFinder
-	code := s.env.Serve(observe.With(observe.With(ctx, &replayed), &finder), guest, line)
+	code := s.env.Serve(session.WithObserver(session.WithObserver(ctx, &replayed), &finder), guest, line)
 	if guest.Format == "" && code == print.ExitOK {
 		replayed.print(guest.Out, guest.Columns)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 func TestPageScrolls(t *testing.T) {

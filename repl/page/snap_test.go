@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 // TestSnapStubIsNoBrowser: Ubuntu's chromium-browser without its snap does not fail the tests that need a browser.

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/net/websocket"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/internal/shelltest/browse"
 	"kv/repl/print"
+	"kv/repl/shelltest/browse"
 )
 
 // dial opens a WebSocket to the page, as a script of an origin does.

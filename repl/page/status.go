@@ -6,7 +6,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
-	"kv/repl/internal/trouble/condition"
+	"kv/repl/condition"
 )
 
 // This file has what differs if members tell only their status, as those of etcd do: no log, no events, no contacts of the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 // The tests of this file open the site from the servers and frames that people have. It runs, or it names the cause.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/changes"
+	"kv/repl/session"
 )
 
 // Handler answers the requests of a page that runs in the same browser tab as its session. Nobody else can reach it, so
@@ -21,5 +21,5 @@ func Handler(env *command.Env) http.Handler {
 // CountChanges returns a context for a request to the Handler. add gets 1 for each command of the request that may
 // change something, and -1 if such a command turns out to have changed nothing.
 func CountChanges(ctx context.Context, add func(difference int)) context.Context {
-	return changes.Count(ctx, add)
+	return session.CountChanges(ctx, add)
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/repl/internal/shelltest/browse"
+	"kv/repl/shelltest/browse"
 )
 
 var site = flag.String("site", "", "test the playground in a tab, which `make site` has written to this directory")

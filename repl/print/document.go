@@ -5,8 +5,6 @@ import (
 	"strings"
 
 	"github.com/fatih/color"
-
-	"kv/repl/internal/data/document"
 )
 
 // valueTexter is a Texter whose text has whole values. TextWith is Text with each value as show returns it. Its last
@@ -38,12 +36,12 @@ var (
 
 // laidOut returns a value for a terminal: Visible, and indented and colored if it is a JSON object or array.
 func laidOut(value Bytes) string {
-	indented, ok := document.Indent(value)
+	indented, ok := IndentJSON(value)
 	if !ok {
 		return Visible(string(value))
 	}
 	var b strings.Builder
-	tokens := slices.Collect(document.Tokens(string(indented)))
+	tokens := slices.Collect(JSONTokens(string(indented)))
 	for i, token := range tokens {
 		switch {
 		case strings.Contains("{}[],: \n", token):

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"kv/repl/internal/system/journal"
+	"kv/repl/job"
 )
 
 // JournalPrefix returns "<4>" for a warning and "<3>" for an error, if w is standard error and that leads to systemd's
@@ -16,7 +16,7 @@ func JournalPrefix(w io.Writer, level slog.Level) string {
 	if wrapper, ok := w.(interface{ Unwrap() io.Writer }); ok {
 		w = wrapper.Unwrap()
 	}
-	return journal.Prefix(w, level)
+	return job.JournalPrefix(w, level)
 }
 
 // warningLabel matches the label with which the shell begins a warning, also after the FILE:LINE of a script.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
-	"kv/repl/internal/lang/signature"
+
 	"kv/repl/syntax"
 )
 
@@ -83,7 +83,7 @@ func (s *Session) expandFor(c *command.Command, words []syntax.Word, inTransacti
 		case c.ReadsAsFlag(texts, text, common):
 			return nil, command.Misuse("%s is %.40q, which comes from the answer of a command and would act as "+
 				"a flag. To pass it as text, write the flags first, then --, and then the arguments", w.Text, text)
-		case text == "-" && s.table.Expects(append(strings.Fields(c.Name), texts...), common) == signature.File:
+		case text == "-" && s.table.Expects(append(strings.Fields(c.Name), texts...), common) == command.File:
 			return nil, command.Misuse(`%s is "-", which comes from the answer of a command. It would stand for `+
 				"standard input or output, even after --. For a file, write ./%[1]s", w.Text)
 		}

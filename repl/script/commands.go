@@ -13,10 +13,10 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-	"kv/repl/internal/lang/paste"
-	"kv/repl/internal/trouble/waiting"
+
 	"kv/repl/print"
 	"kv/repl/syntax"
+	"kv/repl/waiting"
 )
 
 // commands returns the commands that are about other commands.
@@ -112,7 +112,7 @@ func (s *Session) notAKey(env *command.Env, args []string, _ *command.Command) (
 		}
 	}
 	text = "This sets the variable $" + args[0] + " of the shell, not a key. To store a key, "
-	instead = paste.Line("", []string{"put", args[0], strings.Join(value, " ")}, flags)
+	instead = command.PasteLine("", []string{"put", args[0], strings.Join(value, " ")}, flags)
 	if _, err := env.Parse(instead); err != nil || value == nil {
 		return text + "use `put`.", ""
 	}

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"time"
 
+	"kv/repl/advice"
 	"kv/repl/command"
-	"kv/repl/internal/lang/advice"
-	"kv/repl/internal/session/background"
-	"kv/repl/internal/session/observe"
-	"kv/repl/internal/trouble/waiting"
+	"kv/repl/session"
+
 	"kv/repl/print"
 	"kv/repl/syntax"
+	"kv/repl/waiting"
 )
 
 // do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
@@ -21,7 +21,7 @@ import (
 func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Origin, alone bool) (code int, exit bool) {
 	defer waiting.Hold(ctx)() // of a command that runs this one
 	var notes []string
-	result := observe.Result{Began: time.Now()}
+	result := session.Result{Began: time.Now()}
 	env := *s.Env
 	env.Client = s.Connection().Client
 	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
@@ -34,10 +34,10 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	}
 	env.Screen = s.Out.Format == print.Table
 
-	observed := &observe.Command{Env: &env, Text: st.Text, Refused: true}
+	observed := &session.Command{Env: &env, Text: st.Text, Refused: true}
 	c, err := s.execute(&env, st, from, func(c *call) error {
 		observed.Parsed, observed.Refused = c.parsed, false
-		ctx := background.Allow(ctx, alone && s.canRunInBackground(c))
+		ctx := session.AllowBackground(ctx, alone && s.canRunInBackground(c))
 		return s.attend(ctx, observed, c, func() time.Duration { return time.Since(result.Began) })
 	})
 	if observed.Refused {
@@ -61,7 +61,7 @@ type warnKey struct{}
 
 // attend runs a call and prints its answer. Meanwhile it shows the call's progress, or what it is waiting for. took
 // returns the time that the call has taken.
-func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call, took func() time.Duration) error {
+func (s *Session) attend(ctx context.Context, observed *session.Command, c *call, took func() time.Duration) error {
 	env := observed.Env
 	remarks := *s.Err
 	remarks.Format = cmp.Or(c.format, remarks.Format)
@@ -79,8 +79,8 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 
 	err := s.runPaged(ctx, env, c, func(p print.Printer, answer any) error {
 		p.Format = cmp.Or(c.format, p.Format)
-		if goesOn, ok := answer.(background.Answer); ok {
-			return background.In(env).Start(env, goesOn, p)
+		if goesOn, ok := answer.(session.BackgroundAnswer); ok {
+			return session.WatchesIn(env).Start(env, goesOn, p)
 		}
 		if s.Env.Person() || p.Format != print.Table {
 			return p.Value(answer, took())
@@ -150,7 +150,7 @@ func held[In, Out any](ctx context.Context, f func(In) Out) func(In) Out {
 // canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.
 func (s *Session) canRunInBackground(c *call) bool {
 	isTyped := s.Env.AtPrompt() && !s.prompted && s.script == nil
-	return isTyped && s.Out.Terminal && c.reader == "" && background.In(s.Env).HasPrompt()
+	return isTyped && s.Out.Terminal && c.reader == "" && session.WatchesIn(s.Env).HasPrompt()
 }
 
 // execute parses a statement, and hands the call to run in the step of advice. from is nil for a statement that another

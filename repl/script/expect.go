@@ -11,7 +11,7 @@ import (
 
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/lang/expectation"
+
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -20,12 +20,12 @@ import (
 const leastPause, mostPause = 50 * time.Millisecond, 300 * time.Millisecond
 
 // readExpectation reads a text that follows `expect`.
-func readExpectation(text string) (expectation.Expectation, error) {
+func readExpectation(text string) (Expectation, error) {
 	st, err := single(text)
 	if err != nil {
-		return expectation.Expectation{}, err
+		return Expectation{}, err
 	}
-	return expectation.Read(st.Text, st.Words)
+	return ReadExpectation(st.Text, st.Words)
 }
 
 // joined matches an operator and a number without a space between them.
@@ -33,7 +33,7 @@ var joined = regexp.MustCompile(`^(==|!=|[<>]=?)([-+]?\d*\.?\d+)$`)
 
 // checkJoined refuses an expectation such as `get n >5`, which would hold whatever the answer is. The word may be
 // meant as it stands if the command does more than read, or still needs an argument: `put heart <3`, `get <3`.
-func (s *Session) checkJoined(env *command.Env, e expectation.Expectation) error {
+func (s *Session) checkJoined(env *command.Env, e Expectation) error {
 	st, _ := single(e.Command) // it is the beginning of a statement
 	if strings.HasPrefix(strings.TrimSpace(strings.TrimPrefix(e.Once, e.Command)), e.Operator) {
 		return nil // the expectation has its own operator
@@ -71,7 +71,7 @@ func onlyReads(c *command.Command) bool {
 }
 
 // await runs the command until it answers as expected or the time is over.
-func (s *Session) await(ctx context.Context, env *command.Env, e *expectation.Expectation) error {
+func (s *Session) await(ctx context.Context, env *command.Env, e *Expectation) error {
 	if err := s.address(env, e); err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *expectation.Ex
 		if e.Met(found, want, err) {
 			return nil
 		}
-		if expectation.IsInvalid(err) || (print.HasName(err, "usage") && !e.Fails()) { // it will not get better
+		if IsInvalid(err) || (print.HasName(err, "usage") && !e.Fails()) { // it will not get better
 			if e.Fails() {
 				err = kverr.Advise(err, "The command is not valid. If you expect that, write `fails with usage`.")
 			}
@@ -110,7 +110,7 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *expectation.Ex
 
 // flagsFirst moves the flags of Global, such as -addr, from behind the operator of `kv expect` to its front.
 func (s *Session) flagsFirst(st syntax.Statement) syntax.Statement {
-	from := expectation.AfterOperator(st.Words)
+	from := AfterOperator(st.Words)
 	if !s.Single || s.Global == nil || !st.Words[0].Keyword("expect") || from == len(st.Words) {
 		return st
 	}
@@ -121,7 +121,7 @@ func (s *Session) flagsFirst(st syntax.Statement) syntax.Statement {
 }
 
 // unmet is the error for an answer that was not the expected one. member is who gave it, or "".
-func unmet(e *expectation.Expectation, member, found string, err error) error {
+func unmet(e *Expectation, member, found string, err error) error {
 	if err != nil {
 		found = "error: " + print.Describe(err).Error
 	}

@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/lang/expectation"
-	"kv/repl/internal/lang/signature"
+
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -16,7 +15,7 @@ import (
 const memberWait = 2 * time.Second
 
 // address finds out whether the expectation is about each member, also if @all stands before the operator.
-func (s *Session) address(env *command.Env, e *expectation.Expectation) error {
+func (s *Session) address(env *command.Env, e *Expectation) error {
 	statements, _ := syntax.Parse(e.Command) // it is a part of a statement
 	st := statements[0]
 	last := st.Words[len(st.Words)-1]
@@ -29,7 +28,7 @@ func (s *Session) address(env *command.Env, e *expectation.Expectation) error {
 	case e.Address == "" && err == nil && addressable && !slices.Contains(c.args, "@all"):
 		e.Command, e.Address = st.Text[:last.At], "@all"
 	case e.Address == "" || addressable || c.Command == nil:
-	case signature.Parse(c.Args).Offers("@all"): // the command compares the members itself
+	case command.ParseSignature(c.Args).Offers("@all"): // the command compares the members itself
 		e.Command, e.Address = e.Command+" "+e.Address, ""
 	default:
 		return command.Misuse("%s does not work with %s", c.Name, e.Address)
@@ -40,7 +39,7 @@ func (s *Session) address(env *command.Env, e *expectation.Expectation) error {
 // look runs the command of an expectation once, and returns its answer as a script sees it. If it is about several
 // members, that is the first answer that does not meet it, and member is who gave it.
 func (s *Session) look(
-	ctx context.Context, env *command.Env, e *expectation.Expectation, want string,
+	ctx context.Context, env *command.Env, e *Expectation, want string,
 ) (member, found string, err error) {
 	if text, ok, err := s.subject(e); ok {
 		return "", text, err
@@ -79,7 +78,7 @@ func (s *Session) plain(ctx context.Context, text string) (string, error) {
 }
 
 // subject returns the text that `expect $a > $b` compares: a variable or a quoted word in the place of the command.
-func (s *Session) subject(e *expectation.Expectation) (text string, ok bool, err error) {
+func (s *Session) subject(e *Expectation) (text string, ok bool, err error) {
 	statements, _ := syntax.Parse(e.Command) // it is a part of a statement
 	words := statements[0].Words
 	_, _, unknown := s.table.Find([]string{words[0].Text})

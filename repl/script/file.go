@@ -15,7 +15,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/internal/textfile"
-	"kv/repl/internal/lang/advice"
+	"kv/repl/advice"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -22,7 +22,7 @@ func TestSavedScripts(t *testing.T) {
 		"\xff\xfee\x00c\x00h\x00o\x00 \x00a\x00b":     {code: print.ExitFailed, errs: "a.kv: error: the file is not text"},
 		"\xff\xfe\x00\x00e\x00\x00\x00\n\x00\x00\x00": {code: print.ExitFailed, errs: "UTF-32; save it as UTF-8"},
 	} {
-		s, out, errs := session(t)
+		s, out, errs := newSession(t)
 		code := s.Play(t.Context(), strings.NewReader(file), "a.kv", nil)
 		if code != want.code || out.String() != want.out || !strings.Contains(errs.String(), want.errs) ||
 			strings.Count(errs.String(), "\n") != min(1, len(want.errs)) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
-	"kv/repl/internal/lang/backslash"
+
 	"kv/repl/syntax"
 )
 
@@ -21,7 +21,7 @@ func (s *Session) keepBackslashes(st syntax.Statement) syntax.Statement {
 	if !onWindows || (s.Single && s.script == nil) {
 		return st
 	}
-	kept, err := syntax.Parse(backslash.KeepInFiles(st.Text, s.table, s.flags(new(call))))
+	kept, err := syntax.Parse(KeepBackslashes(st.Text, s.table, s.flags(new(call))))
 	if err != nil || len(kept) != 1 {
 		return st
 	}

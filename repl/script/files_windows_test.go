@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/internal/shelltest/testfilter"
 	"kv/repl/print"
+	"kv/repl/shelltest/testfilter"
 )
 
 func TestPipesAndFilesOnWindows(t *testing.T) {
@@ -27,7 +27,7 @@ func TestPipesAndFilesOnWindows(t *testing.T) {
 		{`echo a | exit 3`, "", "d\n", print.ExitFailed},
 		{"forever | " + testfilter.FirstLine, "1", "d\n", print.ExitOK},
 	} {
-		s, out, errs := session(t)
+		s, out, errs := newSession(t)
 		code := s.Play(t.Context(), strings.NewReader(c.line), "main.kv", nil)
 		file, _ := os.ReadFile(`new\out`)
 		if code != c.code || strings.TrimSpace(out.String()) != c.out || string(file) != c.file {

@@ -2,16 +2,16 @@ package script
 
 import (
 	"kv/repl/command"
-	"kv/repl/internal/course/examlogs"
-	"kv/repl/internal/lang/signature"
+	"kv/repl/lab"
+
 	"kv/repl/syntax"
 )
 
 // Courses print `;` and `|` between logs, but in the shell both end the arguments of a command.
 
 func takesLogs(c *command.Command) bool {
-	params := signature.Parse(c.Args)
-	return len(params) > 0 && params[0].Name == signature.Log
+	params := command.ParseSignature(c.Args)
+	return len(params) > 0 && params[0].Name == command.Log
 }
 
 // checkLogsAfter returns an error if a statement takes logs, and the first of the later statements is one more log.
@@ -27,7 +27,7 @@ func (s *Session) checkLogsAfter(st syntax.Statement, later []syntax.Statement) 
 	if unknown == nil {
 		return nil
 	}
-	return examlogs.CheckCut(later[0].Text)
+	return lab.CheckCutLogs(later[0].Text)
 }
 
 // checkLogsInReader returns an error if a call takes logs, and has one more log in the place of a program.
@@ -35,5 +35,5 @@ func (c *call) checkLogsInReader() error {
 	if c.reader == "" || !takesLogs(c.Command) {
 		return nil
 	}
-	return examlogs.CheckCut(c.reader)
+	return lab.CheckCutLogs(c.reader)
 }

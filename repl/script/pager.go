@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
-	"kv/repl/internal/system/hostshell"
+	"kv/repl/job"
 	"kv/repl/print"
 )
 
@@ -46,7 +46,7 @@ func lessSettings() []string {
 }
 
 // showsColors reports whether the pager is known to show colors. Others, such as an editor, may show their codes.
-func (p *pager) showsColors() bool { return hostshell.ProgramName(p.name) == "less" }
+func (p *pager) showsColors() bool { return job.ProgramName(p.name) == "less" }
 
 // pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
 // the program.
@@ -57,7 +57,7 @@ func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
 	}
 	p := &pager{terminal: s.Out.Out, name: pagerProgram()}
 	p.columns, p.rows = s.Out.Size()
-	cmd, err := s.Env.Host.Shell(hostshell.Interactive(p.name))
+	cmd, err := s.Env.Host.Shell(job.Interactive(p.name))
 	if err != nil || p.name == "" || p.columns == 0 || p.rows == 0 {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (p *pager) wait(failed error) error {
 	if p.program.err == nil {
 		return err
 	}
-	if hostshell.WasInterrupted(p.program.cmd.ProcessState.ExitCode()) {
+	if job.WasInterrupted(p.program.cmd.ProcessState.ExitCode()) {
 		return nil
 	}
 	return fmt.Errorf("pager %s: %w; set $PAGER to another one, or to nothing for none", p.name, p.program.err)

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"kv/repl/command"
-	"kv/repl/internal/system/job"
-	"kv/repl/internal/trouble/waiting"
+	"kv/repl/job"
+	"kv/repl/waiting"
 )
 
 // programRunner returns the implementation of command.Env.Program. Programs write to the reader, unless that is nil.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/shelltest/testfilter"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/testfilter"
 )
 
 // table has commands that need no cluster.
@@ -40,8 +40,8 @@ func table() command.Table {
 	}}}
 }
 
-// session returns a session and what it prints.
-func session(t *testing.T) (s *script.Session, out, errs *bytes.Buffer) {
+// newSession returns a session and what it prints.
+func newSession(t *testing.T) (s *script.Session, out, errs *bytes.Buffer) {
 	out, errs = new(bytes.Buffer), new(bytes.Buffer)
 	s = script.New(&command.Env{Host: &command.Host{}}, table(), &print.Printer{Out: out, Format: print.Plain}, &print.Printer{Out: errs, Format: print.Plain})
 	t.Cleanup(s.Close)
@@ -98,7 +98,7 @@ func TestScripts(t *testing.T) {
 				}
 			}
 			t.Chdir(dir)
-			s, out, errs := session(t)
+			s, out, errs := newSession(t)
 			s.KeepGoing = c.keepGoing
 			code := s.Play(t.Context(), strings.NewReader(c.files["main.kv"]), "main.kv", c.args)
 			if code != c.code || out.String() != c.out || errs.String() != c.errs {
@@ -122,7 +122,7 @@ func TestInterrupt(t *testing.T) {
 
 		"lines a | " + testfilter.Cat + "; forever; echo c": {print.ExitFailed, "a\n1\n"},
 	} {
-		s, out, errs := session(t)
+		s, out, errs := newSession(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		s.Out.Out = writer(func(b []byte) { // Ctrl-C is pressed once the command is running
 			out.Write(b)
@@ -150,7 +150,7 @@ func (w writer) Write(b []byte) (int, error) {
 // TestInterruptedInput: a script that waits for its next line ends with the program.
 func TestInterruptedInput(t *testing.T) {
 	t.Parallel()
-	s, out, _ := session(t)
+	s, out, _ := newSession(t)
 	in, lines := io.Pipe()
 	defer lines.Close()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -167,7 +167,7 @@ func TestInterruptedInput(t *testing.T) {
 // TestAnswerOfAWrite: a write has not failed only because its answer cannot be printed.
 func TestAnswerOfAWrite(t *testing.T) {
 	t.Parallel()
-	s, _, errs := session(t)
+	s, _, errs := newSession(t)
 	s.Out.Out = fullDisk{}
 	if code, _ := s.Run(t.Context(), "write"); code != print.ExitUnknown || !strings.Contains(errs.String(), "disk full\nThe command was carried out.") {
 		t.Errorf("exit code %d, errors %q", code, errs)
@@ -184,7 +184,7 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("disk full") }
 // TestAskMeanwhile: any goroutine can ask while commands run, and what they print does not mix.
 func TestAskMeanwhile(t *testing.T) {
 	t.Parallel()
-	s, out, errs := session(t)
+	s, out, errs := newSession(t)
 	file := filepath.Join(t.TempDir(), "a.kv")
 	text := "set $1 $1; echo $1\nexpect echo $1 | " + testfilter.Cat + " == $1"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/repl/advice"
 	"kv/repl/command"
-	"kv/repl/internal/lang/advice"
 	"kv/repl/print"
 )
 

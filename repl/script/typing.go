@@ -7,9 +7,8 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/lang/signature"
-	"kv/repl/internal/lang/tabwait"
-	"kv/repl/internal/trouble/condition"
+
+	"kv/repl/condition"
 	"kv/repl/syntax"
 )
 
@@ -26,14 +25,14 @@ const (
 // the cluster.
 func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
 	if s.CompleteWait > 0 {
-		ctx = tabwait.With(ctx, s.CompleteWait)
+		ctx = command.WithTabWait(ctx, s.CompleteWait)
 	}
 	env := *s.Env
 	env.Client = s.Connection().Client
 	if c, found := condition.In(&env).Recent(recentLook); found && c.Outlook() == condition.NoAnswer {
 		env.Client = nil // asking for keys or members would only hold up the person
 	}
-	brief, cancel := tabwait.Limit(ctx, tabWait)
+	brief, cancel := command.LimitTabWait(ctx, tabWait)
 	defer cancel()
 	return s.tableFor(s.audience(brief), s.offered()).Complete(ctx, &env, words, part, s.flags(new(call)))
 }
@@ -88,7 +87,7 @@ func (s *Session) unknownName(words []syntax.Word, unfinished bool) []syntax.Wor
 	found, _, err := table.Find(texts)
 	if err == nil && !s.lacksPlayground(found) {
 		for i := 1; found.Wraps() && i < len(words); i++ {
-			if table.Expects(texts[:i], s.flags(new(call))) == signature.Command && !strings.HasPrefix(texts[i], "-") {
+			if table.Expects(texts[:i], s.flags(new(call))) == command.CommandParam && !strings.HasPrefix(texts[i], "-") {
 				return s.unknownName(words[i:], unfinished)
 			}
 		}

@@ -18,9 +18,9 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	pfault "kv/proto/fault"
-	"kv/repl/chaos"
+	"kv/repl/builtin/chaos"
+	"kv/repl/builtin/trace"
 	"kv/repl/command"
-	"kv/repl/trace"
 )
 
 var stories = flag.Int("stories", 1, "how many runs of chaos to hold the story against, with the seeds from -seed on")

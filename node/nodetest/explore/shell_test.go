@@ -17,10 +17,10 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	kvv1 "kv/proto/kv/v1"
+	"kv/repl/builtin/trace"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/trace"
 )
 
 // This file holds what the shell and the page make of the events of several members against what a witness has seen.

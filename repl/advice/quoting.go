@@ -1,0 +1,166 @@
+package advice
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// This file refuses words that would lose characters to the quoting rules, and shows how to write them.
+
+// warnOfVariables says so if JSON that was written without quotes names a variable that is set.
+func (l *Line) warnOfVariables() {
+	for _, w := range l.Words {
+		if !strings.Contains(l.Unquoted, " "+w.Text) || !print.IsJSON([]byte(w.Text)) {
+			continue
+		}
+		if kept := l.spell(w.Text); kept != syntax.Quote(w.Text) {
+			const text = "In JSON, $ is an ordinary character. For the values of the variables, write the word as"
+			l.say(text + suggestion(kept))
+			return
+		}
+	}
+}
+
+// refusal returns an error that has the exit code of a wrong line, and gets no further advice.
+func refusal(text string) error { return &syntax.Error{Text: text} }
+
+// checkLoss refuses a line with a word that has a syntax.Loss, also inside of a transaction. unparsed is the error of
+// the line so far.
+func (l *Line) checkLoss(unparsed error) error {
+	loss, meant, asIs := l.mend(l.Statement, arguments(l.Statement))
+	if loss.Kind == 0 && unparsed == nil && l.Command.Args == "BLOCK" {
+		loss, meant, asIs = l.mendBlock()
+	}
+	switch {
+	case loss.Kind == 0, loss.Kind == syntax.LostQuotes && errors.As(unparsed, new(*command.UsageError)):
+		return unparsed // addInstead puts quotes around all words of the value
+	case loss.Kind == syntax.NotUTF8:
+		return refusal(loss.Why)
+	case loss.Kind == syntax.Lookalike:
+		return refusal(loss.Why + ". If it came from copying the line, write" + l.suggest(meant) +
+			"\nIf it belongs to the text, put the text in single quotes.")
+	case loss.Kind == syntax.LostQuotes:
+		return refusal(loss.Why + ". To keep them, write" + l.suggest(meant))
+	}
+	return refusal(loss.Why + ". To keep each backslash, write" + l.suggest(meant) +
+		"\nOtherwise write" + l.suggest(asIs))
+}
+
+// mend returns the first loss in the first n words of a statement, and two ways to write the statement without a loss:
+// as it is probably meant, and so that its words have the text that they have now.
+func (l *Line) mend(st syntax.Statement, n int) (first syntax.Loss, meant, asIs string) {
+	i := slices.IndexFunc(st.Words[:n], func(w syntax.Word) bool { return w.Loss.Kind != 0 })
+	if i < 0 {
+		return first, st.Text, st.Text
+	}
+	first = st.Words[i].Loss
+	meant = rewrite(st, n, func(w syntax.Word, written string) string {
+		switch {
+		case w.Loss.Kind == syntax.LostQuotes:
+			return l.spell(w.Loss.Meant)
+		case w.Loss.Kind == syntax.LostBackslash:
+			doubled, _ := syntax.Parse(w.Loss.Meant) // it is one word
+			return doubled[0].Words[0].Requoted()
+		case w.Loss.Kind == syntax.Lookalike, first.Kind == syntax.Lookalike && !w.Quoted: // also the closing quote
+			return syntax.WithoutLookalikes(written)
+		}
+		return written
+	})
+	if first.Kind == syntax.LostQuotes && !strings.ContainsAny(first.Meant[len(first.Meant)-1:], "}]") {
+		if quoted, _, _ := syntax.QuoteJSON(st.Text); quoted != st.Text { // the JSON has several words
+			meant = quoted
+		}
+	}
+	asIs = rewrite(st, n, func(w syntax.Word, written string) string {
+		if w.Loss.Kind != 0 {
+			return w.Requoted()
+		}
+		return written
+	})
+	return first, meant, asIs
+}
+
+// rewrite returns the text of a statement, in which each of the first n words is replaced.
+func rewrite(st syntax.Statement, n int, replace func(w syntax.Word, written string) string) string {
+	var b strings.Builder
+	end := 0
+	for _, w := range st.Words[:n] {
+		b.WriteString(st.Text[end:w.At])
+		end = w.At + w.Size
+		b.WriteString(replace(w, st.Text[w.At:end]))
+	}
+	return b.String() + st.Text[end:]
+}
+
+// mendBlock is mend for the lines of a transaction, which are read a second time.
+func (l *Line) mendBlock() (first syntax.Loss, meant, asIs string) {
+	lines, _ := syntax.Parse(l.Args[0]) // the command reports the error
+	var allMeant, allAsIs []string
+	for _, line := range lines {
+		loss, meant, asIs := l.mend(line, len(line.Words))
+		first, allMeant, allAsIs = cmp.Or(first, loss), append(allMeant, meant), append(allAsIs, asIs)
+	}
+	if first.Kind == 0 {
+		return first, "", ""
+	}
+	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))
+	with := func(lines []string) string {
+		words := []string{l.Command.Name, syntax.Quote(strings.Join(lines, "; "))}
+		return strings.Join(append(words, flags...), " ")
+	}
+	return first, with(allMeant), with(allAsIs)
+}
+
+// span is a part of the text of a statement.
+type span struct{ from, to int }
+
+// spanOf returns where a word stands in its statement.
+func spanOf(st syntax.Statement, i int) span {
+	from := st.Words[i].At
+	return span{from, from + st.Words[i].Size}
+}
+
+// arguments returns how many words of a statement stand before the text for another program.
+func arguments(st syntax.Statement) int {
+	if i := slices.IndexFunc(st.Words, func(w syntax.Word) bool { return w.Operator && w.Text[0] == '|' }); i >= 0 {
+		return i
+	}
+	return len(st.Words)
+}
+
+func hasVariables(w syntax.Word) bool {
+	_, err := w.Expand(func(string) (string, error) { return "", errors.ErrUnsupported })
+	return err != nil
+}
+
+// variables matches what may be a variable.
+var variables = regexp.MustCompile(`\$\{?(\w+|\?)`)
+
+// spell returns the word that keeps all characters of a text. Its variables stay variables if all of them are set.
+func (l *Line) spell(text string) string {
+	found := variables.FindAllStringSubmatch(text, -1)
+	unset := func(match []string) bool {
+		_, err := l.Env.Value(match[1])
+		return err != nil
+	}
+	if len(found) == 0 || slices.ContainsFunc(found, unset) {
+		return syntax.Quote(text)
+	}
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
+}
+
+// suggestion returns a line to type, as the end of a message. A long one is cut.
+func suggestion(line string) string {
+	const most = 500
+	if runes := []rune(line); len(runes) > most {
+		line = string(runes[:most]) + "…"
+	}
+	return "\n  " + line
+}

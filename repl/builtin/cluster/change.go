@@ -1,0 +1,230 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"kv/client"
+	"kv/proto/kverr"
+	"kv/repl/command"
+
+	"kv/repl/condition"
+	"kv/repl/print"
+	"kv/repl/session"
+)
+
+var join = &command.Command{
+	Name: "join", Args: "ADDRESS", Help: "Add the waiting node at an address to the cluster.", Writes: true,
+	More: "ADDRESS is the client address of a running node that belongs to no cluster. The node starts as a\n" +
+		"learner and gets its vote once it has caught up. If all members have moved, join connects them again.\n" +
+		"`kv node` without -bootstrap or -join starts such a node; see `help node`.",
+	Example:   "join localhost:8083",
+	NotOnEtcd: "use `etcdctl member add`",
+	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		m, err := env.Client.AddMember(ctx, args[0])
+		if err != nil {
+			return nil, adviseJoin(ctx, env, args[0], err)
+		}
+		condition.SaidMember(env, m.Name)
+		return joined{Name: m.Name, Address: m.KVAddress, Role: client.RoleLearner}, nil
+	},
+}
+
+// adviseJoin explains the error of a `join` that was given the name of a node in place of its address.
+func adviseJoin(ctx context.Context, env *command.Env, word string, err error) error {
+	if !errors.Is(err, kverr.ErrNodeUnreachable) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, topologyWait)
+	defer cancel()
+	m, _ := env.Client.Members(ctx) // without an answer, no name is known
+	isName := kverr.ErrNodeUnreachable.Withf("%s is the name of a node, but `join` needs an address", word)
+	switch {
+	case slices.Contains(m.Names(), word):
+		return kverr.Advise(isName, word+" is a member already. If it does not run, start it.")
+	case env.Playground != nil && command.IsNodeName(word):
+		return kverr.Advise(isName, "To start a new node in the playground, write `add "+word+"`.")
+	case env.Playground != nil:
+		return kverr.Advise(err, "Check the address, and whether the node runs. `add` starts a new node.")
+	default:
+		return err
+	}
+}
+
+// joined is the answer to `join`.
+type joined struct {
+	Name    string         `json:"joined" csv:"1"`
+	Address string         `json:"address"`
+	Role    client.Role    `json:"role" csv:"2"`
+	Took    print.Duration `json:"took_ms" csv:"3" print:"took"`
+}
+
+// Text implements print.Texter.
+func (j joined) Text() string {
+	return "OK  " + j.Name + " is a member. It gets its vote once it has caught up."
+}
+
+// Plain implements print.Plainer.
+func (j joined) Plain() string { return j.Name }
+
+var remove = &command.Command{
+	Name: "remove", Args: "MEMBER", Help: "Remove a member from the cluster.", Writes: true,
+	More: "The member stops and cannot return with its data. The cluster refuses a removal that would leave\n" +
+		"it without a majority. MEMBER is a name, an address, a port or `leader`; kv does not choose a\n" +
+		"follower for you.",
+	Example:      "remove n3",
+	MoreExamples: []string{"remove n3 -y"},
+	NotOnEtcd:    "use `etcdctl member remove` for a member, and `delete KEY` for a key",
+	New: func(f *flag.FlagSet) command.Run {
+		yes := f.Bool("y", false, "do not ask")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			name, err := nameOf(ctx, env, args[0])
+			if err != nil {
+				return nil, err
+			}
+			if args[0] == command.RoleFollower && name != args[0] {
+				err := client.ErrMemberNotFound.Withf("kv does not choose which follower to remove")
+				return nil, kverr.Advise(err, "Name the member; `members` lists them.")
+			}
+			if !*yes {
+				confirmed, err := confirmRemoval(ctx, env, name)
+				if !confirmed {
+					return command.Unchanged, err
+				}
+				// The time that a person took to answer does not count, so the command's limit begins anew.
+				if timeout, isGiven := env.Client.Timeout(); isGiven && session.IsAsked(env) {
+					var stop func()
+					ctx, stop = env.Client.LimitOutage(ctx, timeout)
+					defer stop()
+				}
+			}
+			m, err := env.Client.RemoveMember(ctx, name)
+			if err != nil {
+				return nil, adviseDelete(ctx, env, name, err)
+			}
+			condition.SaidMember(env, m.Name)
+			return removed{Name: m.Name}, nil
+		}
+	},
+}
+
+// nameOf returns the name of the member that a word stands for, or the word if it stands for none.
+func nameOf(ctx context.Context, env *command.Env, word string) (string, error) {
+	cluster := command.Roster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
+	names, err := cluster.Find(ctx, word)
+	return command.First(names), err
+}
+
+// confirmRemoval asks whether to remove a member. It fails without a question if the removal cannot succeed.
+func confirmRemoval(ctx context.Context, env *command.Env, name string) (bool, error) {
+	err := session.NeedMajority(ctx, env)
+	if err != nil {
+		return false, err
+	}
+	if isNoMember(ctx, env, name) {
+		return false, adviseDelete(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
+	}
+	cluster := topologyOf(ctx, env)
+	loses, effect := cluster.apply(removal(name))
+	if loses && session.IsAsked(env) {
+		return false, unsafeRemoval(name, cluster.quorum())
+	}
+	return env.Confirm(effect + "Remove " + name + " for good?"), nil
+}
+
+// unsafeRemoval returns the error with which the cluster would refuse a removal that leaves no majority.
+func unsafeRemoval(name string, left Quorum) error {
+	if left.Voters == 0 {
+		err := kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", name)
+		return kverr.Advise(err, "A cluster needs a voter. Add another member first.")
+	}
+	return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of %s would be reachable, which is no majority",
+		name, left.Reachable, print.Count(left.Voters, "voter"))
+}
+
+// isNoMember reports whether the leader says that no member has a name.
+func isNoMember(ctx context.Context, env *command.Env, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, topologyWait)
+	defer cancel()
+	m, err := env.Client.Members(ctx)
+	return err == nil && m.FromLeader && !slices.Contains(m.Names(), name)
+}
+
+// adviseDelete names `delete` in the error about a member that does not exist, if there are keys with its name.
+func adviseDelete(ctx context.Context, env *command.Env, name string, err error) error {
+	if !errors.Is(err, client.ErrMemberNotFound) || name == "" {
+		return err
+	}
+	keys, failed := env.Client.List(ctx, name, client.KeysOnly(), client.Limit(1))
+	if failed != nil {
+		return err
+	}
+	for kv := range keys.All() {
+		switch {
+		case kv.Key == name:
+			line := command.PasteLine(env.LineStart, []string{"delete", name}, nil)
+			err = kverr.Advise(err, "`remove` is for members. To delete the key, write `"+line+"`.")
+		case kv.Key != "" && strings.HasSuffix(name, "/"):
+			line := command.PasteLine(env.LineStart, []string{"delete", name}, []string{"-prefix"})
+			err = kverr.Advise(err, "`remove` is for members. To delete the keys with this prefix, write `"+line+"`.")
+		}
+	}
+	return err
+}
+
+// removed is the answer to `remove`.
+type removed struct {
+	Name string         `json:"removed" csv:"1"`
+	Took print.Duration `json:"took_ms" csv:"2" print:"took"`
+}
+
+// Draw implements print.Drawer.
+func (r removed) Draw(width int) string {
+	return print.Prose("OK  " + r.Name + " is no longer a member").Draw(width)
+}
+
+var snapshot = &command.Command{
+	Name: "snapshot", Args: "[MEMBER]", Help: "Take a snapshot and truncate the log.",
+	More: "Members do this automatically when their log has grown enough; see `settings`. A member that lacks\n" +
+		"truncated entries gets the snapshot. To save keys in a file, use `backup`.",
+	Example:   "snapshot n1 -keep 100",
+	NotOnEtcd: "`backup` saves the keys, and `etcdctl snapshot save` the database",
+	Changes:   func([]string) bool { return true },
+	New: func(f *flag.FlagSet) command.Run {
+		var keep uint64
+		command.Value(f, &keep, "keep", "leave the newest `N` entries in the log", positive)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			s, err := env.Client.Snapshot(ctx, command.First(args), keep)
+			if err != nil {
+				return nil, err
+			}
+			t := taken{Member: s.Header.GetMember(), Index: s.Index, Term: s.Term, Size: print.Size(s.Size)}
+			if s.LastIndex > 0 {
+				t.Entries = s.LastIndex - s.FirstIndex + 1
+			}
+			return t, nil
+		}
+	},
+}
+
+// taken is a snapshot that was taken.
+type taken struct {
+	Member  string     `json:"member"`
+	Index   uint64     `json:"index"` // of the last entry in it
+	Term    uint64     `json:"term"`
+	Size    print.Size `json:"bytes"`
+	Entries uint64     `json:"log_entries"` // left in the log
+}
+
+// Text implements print.Texter.
+func (t taken) Text() string {
+	return fmt.Sprintf("OK  snapshot of %s up to entry %d, %s; %s left in the log", t.Member, t.Index, t.Size, print.Count(t.Entries, "entry"))
+}
+
+// Plain implements print.Plainer.
+func (t taken) Plain() string { return strconv.FormatUint(t.Index, 10) }

@@ -1,0 +1,204 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"kv/client"
+	"kv/internal/words"
+	"kv/repl/command"
+	"kv/repl/condition"
+
+	"kv/repl/print"
+)
+
+// This file has the findings of `health` about the links between the members.
+
+// slowLink is the round trip from which a leader with the default -heartbeat-timeout loses its follower.
+const slowLink = time.Second
+
+// checkLinks has the members that answer try each member that is known to run.
+func (v view) checkLinks(ctx context.Context, env *command.Env) Links {
+	answering, running := v.linkEnds()
+	return CheckLinks(ctx, env, answering, running)
+}
+
+// linkEnds returns the members that answer this client, and all that are known to run.
+func (v view) linkEnds() (answering, running []string) {
+	for i, own := range v.own {
+		answers := own.Err == nil && own.Value.Role != client.RoleWaiting
+		if answers {
+			answering = append(answering, v.Members[i].Name)
+		}
+		if answers || (own.Err != nil && v.reaches(i)) {
+			running = append(running, v.Members[i].Name)
+		}
+	}
+	return answering, running
+}
+
+// judgeUnchecked returns a finding if members that run have not tried each other. That is no warning, because it is
+// ordinary for a member that this client reaches only through others, and for one with an older release.
+func (v view) judgeUnchecked() []finding {
+	_, running := v.linkEnds()
+	var unchecked []string
+	for _, from := range running {
+		if slices.ContainsFunc(running, func(to string) bool { return to != from && !v.links.Tried(from, to) }) {
+			unchecked = append(unchecked, from)
+		}
+	}
+	if len(unchecked) == 0 {
+		return nil
+	}
+	detail := "the links from " + words.List(unchecked) + " to the other members were not checked"
+	return []finding{{ok, "links", print.Visible(detail), ""}}
+}
+
+// judgeLinks returns a warning for each port that members do not reach, and for each link that is too slow.
+func (v view) judgeLinks() (found []finding) {
+	var ports []failedPort
+	callers := make(map[failedPort][]string)
+	for _, l := range v.links {
+		// Of a member that the leader does not reach, it is enough to name the member's own port.
+		isAbsent := v.FromLeader && !v.reaches(slices.Index(v.Names(), l.From))
+		failsToCaller := func(other Link) bool {
+			return other.From == v.Member && other.GetMember() == l.From && other.Failed()
+		}
+		if !l.Failed() || (isAbsent && slices.ContainsFunc(v.links, failsToCaller)) {
+			continue
+		}
+		port := failedPort{l.GetMember(), l.GetAddress(), l.GetFailure(), l.GetClientPort()}
+		if callers[port] == nil {
+			ports = append(ports, port)
+		}
+		callers[port] = append(callers[port], l.From)
+	}
+	for _, port := range ports {
+		f := port.judge(words.List(callers[port]))
+		isCut := v.faults.Links != nil && !v.faults.Links(callers[port][0], port.member)
+		if isCut || v.faults.States[port.member] != "" { // a node from outside may well have a wrong address
+			f.Advice = v.unlessFaulty(f.Advice)
+		}
+		found = append(found, f)
+	}
+	return slices.Concat(v.judgeLoopback(), found, v.judgeSlowLinks(), v.judgeFarLeader(), v.judgeUnchecked())
+}
+
+// failedPort is a port of a member, and the way in which calls to it fail.
+type failedPort struct {
+	member, address, failure string
+	isClientPort             bool
+}
+
+func (p failedPort) judge(callers string) finding {
+	port, flag := "Raft port", "-advertise-raft"
+	if p.isClientPort {
+		port, flag = "client port", "-advertise"
+	}
+	detail := fmt.Sprintf("%s cannot reach the %s of %s at %s: %s", callers, port, p.member, p.address, p.failure)
+	advice := fmt.Sprintf("Check the network and the firewall. If the address is wrong, start %s with %s ADDRESS.",
+		p.member, flag)
+	parsed, _ := netip.ParseAddrPort(p.address) // a name has no IP address
+	if !parsed.IsValid() {
+		advice += " If the name stands for the wrong machine, correct DNS or /etc/hosts for " + callers + "."
+	}
+	return finding{warning, "links", print.Visible(detail), advice}
+}
+
+func isSlow(l Link) bool { return l.RoundTrip() >= slowLink }
+
+// judgeSlowLinks returns a warning for each two members whose link is slow.
+func (v view) judgeSlowLinks() (found []finding) {
+	names := v.Names()
+	for i, a := range names {
+		for _, b := range names[i+1:] {
+			calls := v.links.Between(a, b)
+			slow := slices.IndexFunc(calls, isSlow)
+			if slow < 0 {
+				continue
+			}
+			took := print.Duration(calls[slow].RoundTrip())
+			found = append(found, finding{warning, "links",
+				fmt.Sprintf("a round trip between %s and %s takes %v", a, b, took),
+				v.unlessFaulty("Check the network between them. " +
+					"The members' -heartbeat-timeout must be well above that time.")})
+		}
+	}
+	return found
+}
+
+// judgeFarLeader returns a warning if writes wait for slow links of the leader, while another voter has fast links to a
+// majority. Raft keeps such a leader, because its heartbeats still arrive in time.
+func (v view) judgeFarLeader() []finding {
+	c := v.condition()
+	isBehindSlowLink := func(m condition.Member) bool { return m.Trouble == condition.SlowLink }
+	if c.Outlook() != condition.Writable || c.Held || !slices.ContainsFunc(c.Delaying(), isBehindSlowLink) {
+		return nil
+	}
+	sound := condition.Names(c.Where(func(m condition.Member) bool {
+		return m.Voter && m.InContact && !m.Idle && (m.Trouble == condition.None || isBehindSlowLink(m))
+	}))
+	isFar := func(l Link) bool { return l.RoundTrip() >= condition.SlowRoundTrip }
+	areNear := condition.Links(func(a, b string) bool {
+		return v.links.Work(a, b) && !slices.ContainsFunc(v.links.Between(a, b), isFar)
+	})
+	for _, name := range sound {
+		if name != c.Leader && len(areNear.ReachedBy(name, sound)) >= c.Needed() {
+			detail := fmt.Sprintf("the leader %s is far from a majority, but %s is near one", c.Leader, name)
+			advice := fmt.Sprintf("`transfer %s` makes writes faster.", name)
+			return []finding{{warning, "links", print.Visible(detail), print.Visible(advice)}}
+		}
+	}
+	return nil
+}
+
+// mayBeLinked reports whether nothing is known to be wrong with the link between two members.
+func (v view) mayBeLinked(a, b string) bool {
+	if v.faults.Links != nil && !v.faults.Links(a, b) {
+		return false
+	}
+	isBad := func(l Link) bool { return l.Failed() || isSlow(l) }
+	return !slices.ContainsFunc(v.links.Between(a, b), isBad)
+}
+
+// judgeTolerance returns the finding about a majority that has some voters to spare. text counts the voters.
+func (v view) judgeTolerance(text string, spare int) finding {
+	c := v.condition()
+	voters := condition.Names(c.Where(func(m condition.Member) bool { return m.Voter && m.InContact && !m.Idle }))
+	tolerated := min(spare, LinksTolerated(voters, c.Needed(), v.mayBeLinked))
+	claim := fmt.Sprintf("%s; %s tolerated", text, print.Count(tolerated, "more failure"))
+	const because, advice = ", because of the links between them", "Each voter must reach all other voters."
+	switch {
+	case tolerated == 0:
+		return finding{warning, "majority", text + "; the next failure may stop the cluster" + because, advice}
+	case tolerated < spare:
+		return finding{warning, "majority", claim + because, advice}
+	case v.forPerson && v.faults.Links == nil && LinksTolerated(voters, c.Needed(), v.links.Work) < spare:
+		claim += " if they reach each other, which could not be checked"
+	}
+	return finding{ok, "majority", claim, ""}
+}
+
+// unreachedPort returns more advice for a member that waits for a leader although the cluster has one, or else "". Such
+// a member may be starting, so its ports are not tried.
+func (v view) unreachedPort(i int) string {
+	if !v.FromLeader || v.reaches(i) {
+		return ""
+	}
+	return " If that lasts, check the firewall: the leader has not reached its Raft port at " +
+		print.Visible(v.Members[i].RaftAddress) + "."
+}
+
+// unprovenPorts returns more advice for a silent learner on another machine, or else "". A node can join from behind a
+// firewall that closes both of its ports, and then looks as if it did not run.
+func (v view) unprovenPorts(i int) string {
+	m := v.Members[i]
+	if m.Voter || m.RaftAddress == "" || onLoopback(m.RaftAddress) {
+		return ""
+	}
+	return print.Visible(" If it runs, check that the firewall lets the members reach " +
+		m.RaftAddress + " and " + m.KVAddress + ".")
+}

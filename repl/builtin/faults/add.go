@@ -1,0 +1,118 @@
+package faults
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"kv/internal/words"
+	"kv/node/playground"
+	"kv/proto/fault"
+	"kv/proto/kverr"
+	"kv/repl/builtin/cluster"
+	"kv/repl/command"
+	"kv/repl/condition"
+	"kv/repl/syntax"
+	"kv/repl/waiting"
+)
+
+var add = &command.Command{
+	Name: "add", Args: "[NODE]", Playground: true, Help: "Start a new node and add it to the cluster.",
+	More: "It joins as a learner and gets a vote once it has caught up. The command waits until it succeeds\n" +
+		"or is interrupted, even with -timeout.",
+	Example: "add",
+	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		wanted := command.First(args)
+		defer explainWait(ctx, env, wanted)()
+		name, votes, err := env.Playground.Add(ctx, wanted)
+		if err != nil && strings.Contains(wanted, ":") {
+			return nil, kverr.Advise(err, "To add a node that runs already, write `join "+syntax.Quote(wanted)+"`.")
+		}
+		if forHeal := waitForHeal(env.Playground, wanted); err != nil && ctx.Err() != nil && forHeal != "" {
+			return nil, kverr.Advise(err, "`add` was waiting "+forHeal+".")
+		}
+		if err != nil {
+			return nil, adviseRepair(env.Playground, wanted, err)
+		}
+		if !votes {
+			env.Note("%s gets its vote once it has caught up.", name)
+		}
+		d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
+		return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: votes}, nil
+	},
+}
+
+// explainWait says what the `add` of a node is waiting for, until end is called. name is "" if kv chooses it.
+func explainWait(ctx context.Context, env *command.Env, name string) (end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var explaining sync.WaitGroup
+	if waiting.Attended(ctx) {
+		explaining.Go(func() { showWait(ctx, env.Playground, name) })
+	} else if env.Warn != nil && env.Client != nil {
+		explaining.Go(func() { remarkOnWait(ctx, env, name) })
+	}
+	return func() { cancel(); explaining.Wait() }
+}
+
+// showWait keeps a person's waiting line up to date. Without a text of its own, that line says what a write would be
+// waiting for.
+func showWait(ctx context.Context, p *playground.Cluster, name string) {
+	for ctx.Err() == nil {
+		shown := waitForHeal(p, name)
+		end := waiting.For(ctx, shown)
+		for sleep(ctx, time.Second) && waitForHeal(p, name) == shown {
+		}
+		end()
+	}
+}
+
+// remarkAfter is longer than an ordinary election, so that a script gets no remark about one.
+const remarkAfter = 5 * time.Second
+
+// remarkOnWait tells a script, which has no waiting line, once what keeps a new node out and how to end that.
+func remarkOnWait(ctx context.Context, env *command.Env, name string) {
+	for pause := remarkAfter; sleep(ctx, pause); pause = time.Second {
+		if forHeal := waitForHeal(env.Playground, name); forHeal != "" {
+			env.Warn("`add` is waiting " + forHeal + ".")
+			return
+		}
+		c, _ := condition.In(env).Look(ctx, env) // the condition says if no member answers
+		if cause, advice := c.Cause(""); cause != "" && ctx.Err() == nil {
+			advice = strings.TrimSuffix(advice, " "+c.Reading())
+			env.Warn("`add` is waiting: " + cause + ". " + advice)
+			return
+		}
+	}
+}
+
+// waitForHeal completes "waiting" if faults of the network keep a new node from the leader. Otherwise it returns "".
+func waitForHeal(p *playground.Cluster, name string) string {
+	name = cmp.Or(name, "new") // no fault names a node that does not exist yet, so any unused name will do
+	leader := p.Leader()
+	isCut := !p.Network().Connected(leader, name)
+	var faults []string
+	for _, f := range p.Network().Faults() {
+		namesNode := f.Node == name || f.From == name || f.To == name
+		cuts := isCut && (namesNode || f.Kind == fault.Partition || f.Node == leader)
+		stalls := namesNode && (f.Kind == fault.Drop || f.Delay >= time.Second) // a shorter delay only slows a join
+		if cuts || stalls {
+			faults = append(faults, "`"+f.String()+"`")
+		}
+	}
+	if leader == "" || len(faults) == 0 {
+		return ""
+	}
+	return "for `heal`, because the new node is kept from the leader by " + words.List(faults)
+}
+
+// sleep waits, and reports false if ctx has ended first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

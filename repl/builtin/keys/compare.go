@@ -1,0 +1,272 @@
+package keys
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"iter"
+	"strings"
+	"time"
+
+	"kv/client"
+	"kv/repl/command"
+
+	"kv/repl/print"
+	"kv/repl/session"
+	"kv/repl/syntax"
+)
+
+var compareCommand = &command.Command{
+	Name: "compare", Args: "[FROM] [TO]", Help: "Show how keys differ, or what has changed.", Paged: true,
+	More: "Compares two keys or, with -prefix, two prefixes at one revision, line by line. JSON on one line is\n" +
+		"compared field by field. With -rev or -since, FROM is read as it was then, and TO may be left out;\n" +
+		"without FROM, all keys are compared. The exit code is 1 if anything differs.\n" +
+		"A cluster does not record times, so -since reaches back only to when this prompt was opened. For\n" +
+		"earlier changes, `list -sort mod -reverse -o table` shows the newest keys with their revisions.",
+	Example:      "compare -since 1m",
+	MoreExamples: []string{"compare config/ staging/ -prefix -limit 10", "compare greeting -rev 12"},
+	New: func(f *flag.FlagSet) command.Run {
+		var c comparison
+		var since time.Duration
+		f.BoolVar(&c.prefix, "prefix", false, "compare all keys that begin with FROM and TO")
+		command.Value(f, &c.then, "rev", "show the changes after revision `REV`", nonzero(command.Uint[uint64]))
+		command.Value(f, &since, "since", "show the changes of the last `TIME`, at the prompt", nonzero(command.Seconds))
+		limit := limitFlag(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			switch {
+			case c.then != 0 && since != 0:
+				return nil, command.Misuse("give -rev or -since, not both")
+			case c.then == 0 && since == 0 && len(args) < 2:
+				return nil, command.Misuse("give FROM and TO, or -rev or -since")
+			case len(args) == 0:
+				c.prefix = true
+			default:
+				c.from, c.to = args[0], args[len(args)-1]
+			}
+			now, err := env.Client.List(ctx, "", client.Within(rangeOf(c.to, c.prefix)), client.KeysOnly(), client.Limit(1))
+			if err != nil {
+				return nil, explainDenied(ctx, env, err)
+			}
+			now.Close()
+			if since != 0 {
+				if c.then, err = revisionAgo(env, now.ClusterID, since); err != nil {
+					return nil, err
+				}
+			}
+			c.now = now.Revision
+			return c.all(ctx, env, limit(env)), nil
+		}
+	},
+}
+
+// revisionAgo returns a revision that the cluster had some time ago, and says which.
+func revisionAgo(env *command.Env, cluster string, ago time.Duration) (uint64, error) {
+	m, ok := session.RevisionsOf(env).Before(cluster, time.Now().Add(-ago))
+	if !ok {
+		return 0, errors.New("-since works only at the prompt of `kv repl`, since a cluster does not record times; " +
+			"use -rev, for which `list -sort mod -reverse -o table` shows the newest revisions")
+	}
+	age := time.Since(m.Time)
+	if age < ago {
+		env.Note("This prompt has known the cluster only for %s: these are the changes after revision %d.", print.Duration(age), m.Revision)
+	} else {
+		env.Note("These are the changes after revision %d, which this prompt saw %s ago.", m.Revision, print.Duration(age))
+	}
+	return m.Revision, nil
+}
+
+// comparison is two keys or prefixes to compare.
+type comparison struct {
+	from, to string
+	prefix   bool
+	then     uint64 // the revision at which from is read; 0 for now
+	now      uint64 // the revision at which to is read
+}
+
+// all yields the keys that differ, at most limit unless that is 0, and then a verdict if there are any.
+func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.Seq2[divergence, error] {
+	return func(yield func(divergence, error) bool) {
+		defer endProgress(env)
+		compared, different, kinds := uint64(0), 0, map[print.State]int{}
+		for d, err := range c.pairs(ctx, env) {
+			if err != nil {
+				yield(d, err)
+				return
+			}
+			compared++
+			if d.isEqual() {
+				if different == 0 && compared%1000 == 0 { // later it would get between the answers
+					progress(env, "compared")(compared)
+				}
+				continue
+			}
+			if different == 0 {
+				endProgress(env)
+			} else if different == limit {
+				yield(divergence{}, &command.VerdictError{Text: fmt.Sprintf("More than %s. `-limit 0` shows all.", differ(limit))})
+				return
+			}
+			different++
+			kinds[d.Change]++
+			if !yield(d.withDiff(), nil) {
+				return
+			}
+		}
+		switch {
+		case compared == 0 && (c.then == 0 || !c.prefix):
+			yield(divergence{}, notFound(ctx, env, c.from, c.prefix))
+		case different > 0:
+			text := fmt.Sprintf("%s: %d added, %d changed, %d deleted.", differ(different), kinds[keyAdded], kinds[keyChanged], kinds[keyDeleted])
+			yield(divergence{}, &command.VerdictError{Text: text})
+		case env.Screen:
+			env.Note("No differences in %s at revision %d.", print.Count(compared, "key"), c.now)
+		}
+	}
+}
+
+func differ(keys int) string {
+	if keys == 1 {
+		return "1 key differs"
+	}
+	return print.Count(keys, "key") + " differ"
+}
+
+// pairs yields each key of either side with its counterpart, in order.
+func (c comparison) pairs(ctx context.Context, env *command.Env) iter.Seq2[divergence, error] {
+	return func(yield func(divergence, error) bool) {
+		from, to := c.side(ctx, env, c.from, cmp.Or(c.then, c.now)), c.side(ctx, env, c.to, c.now)
+		defer from.stop()
+		defer to.stop()
+		for from.err == nil && to.err == nil && (from.head != nil || to.head != nil) {
+			var d divergence
+			switch {
+			case to.head == nil || from.head != nil && from.name < to.name:
+				d = divergence{Change: keyDeleted, From: from.take()}
+			case from.head == nil || to.name < from.name:
+				d = divergence{Change: keyAdded, To: to.take()}
+			default:
+				d = divergence{Change: keyChanged, From: from.take(), To: to.take()}
+			}
+			d.Key = cmp.Or(d.To, d.From).Key
+			if !yield(d, nil) {
+				return
+			}
+		}
+		if err := cmp.Or(from.err, to.err); err != nil {
+			yield(divergence{}, err)
+		}
+	}
+}
+
+// side reads the keys of one side of a comparison.
+type side struct {
+	prefix string
+	next   func() (pair, error, bool)
+	stop   func()
+	head   *pair  // the next key; nil at the end
+	name   string // of head, without the prefix
+	err    error
+}
+
+func (c comparison) side(ctx context.Context, env *command.Env, name string, revision uint64) *side {
+	keys := &listing{read: read{revision: revision}, rest: rangeOf(name, c.prefix)}
+	s := &side{prefix: name}
+	s.next, s.stop = iter.Pull2(keys.all(ctx, env, 0))
+	s.take()
+	return s
+}
+
+// take returns the head, and reads the next one.
+func (s *side) take() *pair {
+	taken := s.head
+	p, err, more := s.next()
+	s.head, s.name, s.err = &p, strings.TrimPrefix(string(p.Key), s.prefix), err
+	if !more {
+		s.head = nil
+	}
+	return taken
+}
+
+// The ways in which a key differs.
+var (
+	keyAdded   = print.State{Word: "add", Mood: print.Good}
+	keyChanged = print.State{Word: "change", Mood: print.Warning}
+	keyDeleted = print.State{Word: "delete", Mood: print.Bad}
+)
+
+// divergence is a key that differs.
+type divergence struct {
+	Change print.State `json:"change"`
+	Key    print.Bytes `json:"key"`               // that of To, or else of From
+	From   *pair       `json:"from"`              // nil if the key is added
+	To     *pair       `json:"to"`                // nil if it is deleted
+	Diff   string      `json:"diff" print:"null"` // the hunks of a unified diff, if both values are text
+}
+
+func (d divergence) isEqual() bool {
+	return d.Change == keyChanged && d.From.Lease == d.To.Lease && bytes.Equal(d.From.Value, d.To.Value)
+}
+
+func (d divergence) withDiff() divergence {
+	if d.Change == keyChanged && IsText(d.From.Value) && IsText(d.To.Value) {
+		d.Diff = Hunks(d.From.Value, d.To.Value)
+	}
+	return d
+}
+
+// Draw implements print.Drawer. Only the first line begins with a letter.
+func (d divergence) Draw(width int) string {
+	title := print.Pad(d.Change.String(), len(keyChanged.Word)) + "  " + syntax.Quote(string(d.Key))
+	if d.Change != keyChanged {
+		value := syntax.Quote(string(cmp.Or(d.From, d.To).Value))
+		if width > 0 {
+			value = brief(value, max(0, width-print.Width(title)-len("  .")))
+		}
+		return title + "  " + print.Dim(value)
+	}
+	return strings.Join(append([]string{title}, d.changes()...), "\n")
+}
+
+// changes returns the lines that show how a key has changed.
+func (d divergence) changes() (lines []string) {
+	if d.From.Lease != d.To.Lease {
+		lines = append(lines, print.Dim(fmt.Sprintf("@@ %s, then %s @@", leaseText(d.From.Lease), leaseText(d.To.Lease))))
+	}
+	if from, to := d.From.Value, d.To.Value; d.Diff == "" && !bytes.Equal(from, to) {
+		lines = append(lines, print.Dim(fmt.Sprintf("@@ binary: %s, then %s @@", print.Size(len(from)), print.Size(len(to)))))
+		lines = append(lines, diffLine("-"+fromDifference(from, to)), diffLine("+"+fromDifference(to, from)))
+	}
+	for line := range strings.Lines(strings.TrimPrefix(d.Diff, "@@ -1 +1 @@\n")) {
+		lines = append(lines, diffLine(strings.TrimSuffix(line, "\n")))
+	}
+	return lines
+}
+
+func leaseText(id client.LeaseID) string {
+	if id == 0 {
+		return "no lease"
+	}
+	return fmt.Sprintf("lease %d", id)
+}
+
+// fromDifference returns in hexadecimal a few bytes of a value, from the first that differs from another value.
+func fromDifference(value, other []byte) string {
+	const shown = 12
+	at := 0
+	for at < min(len(value), len(other)) && value[at] == other[at] {
+		at++
+	}
+	return strings.TrimSpace(fmt.Sprintf("at byte %d: % x", at, value[at:min(at+shown, len(value))]))
+}
+
+// diffLine colors a line of a unified diff.
+func diffLine(line string) string {
+	if line[0] == '@' {
+		return print.Dim(line)
+	}
+	moods := map[byte]print.Mood{'-': print.Bad, '+': print.Good}
+	return print.State{Word: print.Visible(line), Mood: moods[line[0]]}.String()
+}

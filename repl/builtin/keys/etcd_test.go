@@ -1,0 +1,35 @@
+package keys_test
+
+import (
+	"regexp"
+	"testing"
+
+	"kv/repl/shelltest/transcript"
+)
+
+// otherOnEtcd is all that etcd answers differently.
+var otherOnEtcd = []struct {
+	pattern *regexp.Regexp
+	with    string
+}{
+	{regexp.MustCompile(`cluster (playground|etcd)`), "cluster NAME"},
+	// The answer to a read has no applied index.
+	{regexp.MustCompile(`"applied_index":\w+`), `"applied_index":N`},
+	{regexp.MustCompile(`  APPLIED(.*\nn1  .*)  \d+(\n|  key not found)`), "$1$2"},
+	// A read without values may not tell the leases.
+	{regexp.MustCompile(`("value":null,"revision":\d+,"version":\d+),"lease":null`), "$1"},
+	// The lease of a put with a TTL outlives its key.
+	{regexp.MustCompile(` It cannot bring back 1 expiring key\.`), ""},
+	// The first notice may come before etcd has replayed the history.
+	{regexp.MustCompile(`(?m)^progress\t\d+$`), "progress"},
+	{regexp.MustCompile(`then: operation \d: an earlier operation writes the same key`), "the transaction writes a key twice"},
+}
+
+func TestTranscriptsOnEtcd(t *testing.T) {
+	transcript.RunOnEtcd(t, table, func(text string) string {
+		for _, other := range otherOnEtcd {
+			text = other.pattern.ReplaceAllString(text, other.with)
+		}
+		return text
+	})
+}

@@ -1,0 +1,175 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"kv/client"
+	"kv/client/backup"
+	"kv/proto/kverr"
+	"kv/repl/command"
+	"kv/repl/keyfile"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+var exportCommand = &command.Command{
+	Name: "export", Args: "FILE [PREFIX]", Help: "Write keys to a JSON, YAML, CSV, .env or shell file.",
+	More: "The file has all keys as of one revision, or those that begin with PREFIX, without it. `import FILE\n" +
+		"PREFIX` gives them the same values again. If the format cannot hold a key, nothing is written; JSON\n" +
+		"Lines and CSV hold any. Keys with a lease are skipped. If FILE is -, JSON Lines go to standard output.\n" +
+		"With -nested, keys are divided at each /, and names 0, 1, 2 and so on make a list. Values stay strings.",
+	Example:      "export app.env app/",
+	MoreExamples: []string{"export - app/ -format yaml -rev 12", "export app.json app/ -nested", "export all.json -force -stale -at n2"},
+	New: func(f *flag.FlagSet) command.Run {
+		var r read
+		r.define(f)
+		var given keyfile.Format
+		command.OneOf(f, &given, "format", keyfile.WriteFormats, "write the file as %s, whatever its name")
+		nested := f.Bool("nested", false, "write JSON or YAML as a tree")
+		force := f.Bool("force", false, "replace an existing file")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			name, prefix := args[0], command.First(args[1:])
+			format, err := exportFormat(name, given, *nested)
+			if err != nil {
+				return nil, err
+			}
+			var saved backup.Summary
+			write := func(w io.Writer) error {
+				o, err := r.saving(ctx, env, client.Prefix(prefix))
+				if err != nil {
+					return err
+				}
+				o.Progress = progress(env, "read")
+				keys, err := backup.NewCopy(ctx, backup.Of(env.Client), o)
+				endProgress(env)
+				if err != nil {
+					return err
+				}
+				defer keys.Close() // an error concerns a temporary file that was deleted already
+				if keys.Summary.Count == 0 && name != "-" && isRegular(env, name) {
+					return errNothingToExport(env, name, prefix)
+				}
+				records := withoutPrefix(ctx, keys, prefix)
+				if *nested {
+					err = keyfile.WriteNested(w, format, records, noteOf(env))
+				} else {
+					err = keyfile.Write(w, format, records)
+				}
+				if err != nil {
+					return r.offerFormats(env, name, prefix, err)
+				}
+				saved = keys.Summary
+				noteSaved(env, saved, "only a backup holds an expiry")
+				return nil
+			}
+			if name == "-" {
+				return print.Stream(write), nil
+			}
+			err = writeFile(env, name, *force, write)
+			return exported{name, format, saved.Count, saved.Leased, saved.Revision}, err
+		}
+	},
+	Overwrites: true,
+}
+
+// exportFormat returns the format that was given, or else that of the file's name.
+func exportFormat(name string, given keyfile.Format, nested bool) (keyfile.Format, error) {
+	const advice = "end it with .json, .jsonl, .yaml, .csv, .env or .sh, or give -format"
+	format := cmp.Or(given, keyfile.FormatOf(name))
+	switch {
+	case format == "" && name == "-" && nested:
+		return keyfile.JSON, nil
+	case format == "" && name == "-":
+		return keyfile.JSONLines, nil
+	case format == "":
+		return "", command.Misuse("the name %q does not tell the format; %s", name, advice)
+	case !format.Writable():
+		return "", command.Misuse("the name %q stands for a format that is only imported; %s", name, advice)
+	case nested && !format.Nestable():
+		return "", command.Misuse("-nested is for json and yaml, not %s", format)
+	}
+	return format, nil
+}
+
+// isRegular reports whether a regular file with a name exists.
+func isRegular(env *command.Env, name string) bool {
+	file, err := env.Host.OpenRegular(name)
+	if err == nil {
+		file.Close()
+	}
+	return err == nil || errors.Is(err, fs.ErrPermission)
+}
+
+func errNothingToExport(env *command.Env, name, prefix string) error {
+	err := command.Misuse("no key without a lease begins with %s, so %s is not replaced", syntax.Quote(prefix), name)
+	return kverr.Advise(err, "`"+env.LineStart+"tree` shows the prefixes that exist.")
+}
+
+// offerFormats turns the error about a key that a format cannot hold into a refusal, which shows the exports that can.
+func (r read) offerFormats(env *command.Env, name, prefix string, err error) error {
+	needs, found := errors.AsType[*keyfile.FlagError](err)
+	if !found {
+		return err
+	}
+	var flags, lines []string
+	if r.revision != 0 {
+		flags = append(flags, "-rev", fmt.Sprint(r.revision))
+	}
+	if r.at != "" {
+		flags = append(flags, "-at", r.at)
+	}
+	if r.stale {
+		flags = append(flags, "-stale")
+	}
+	for _, choice := range needs.Choices {
+		format, other := strings.Fields(choice), name
+		if keyfile.FormatOf(name) != "" { // programs would take the file for what its name says
+			other, format = strings.TrimSuffix(name, filepath.Ext(name))+"."+format[1], nil
+		}
+		lines = append(lines, fileLine(env, "export", other, prefix, append(format, flags...)))
+	}
+	return refusal(err, lines)
+}
+
+// withoutPrefix yields keys without the prefix that they all have, until ctx ends.
+func withoutPrefix(ctx context.Context, keys *backup.Copy, prefix string) keyfile.Records {
+	return func(yield func(backup.Record, error) bool) {
+		for r, err := range keys.All() {
+			if err = cmp.Or(err, ctx.Err()); err != nil {
+				yield(backup.Record{}, err)
+				return
+			}
+			if r.Key = r.Key[len(prefix):]; !yield(r, nil) {
+				return
+			}
+		}
+	}
+}
+
+// exported is the answer to an export.
+type exported struct {
+	File     string         `json:"file"`
+	Format   keyfile.Format `json:"format"`
+	Keys     uint64         `json:"keys"`
+	Skipped  uint64         `json:"skipped"` // keys with a lease
+	Revision uint64         `json:"revision"`
+}
+
+// Text implements print.Texter.
+func (e exported) Text() string {
+	return fmt.Sprintf("OK  %s exported  revision %d", print.Count(e.Keys, "key"), e.Revision)
+}
+
+// Plain implements print.Plainer.
+func (e exported) Plain() string { return fmt.Sprint(e.Keys) }
+
+// Destination lets package print keep this answer out of the data.
+func (e exported) Destination() string { return e.File }

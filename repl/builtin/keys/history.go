@@ -1,0 +1,160 @@
+package keys
+
+import (
+	"context"
+	"flag"
+	"fmt"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/session"
+	"kv/repl/syntax"
+)
+
+// change is what one revision did to a key.
+type change struct {
+	Type print.State `json:"type" csv:"1"`
+	pair
+	revisions `head:"-"`
+}
+
+// The types of changes.
+var (
+	typePut    = print.State{Word: "put", Mood: print.Good}
+	typeDelete = print.State{Word: "delete", Mood: print.Warning}
+)
+
+func changeOf(c client.Change) change {
+	p := pairOf(&c.KV)
+	result := change{typePut, *p, p.revisions}
+	if c.Deleted {
+		result.Type, result.Value = typeDelete, nil
+	}
+	return result
+}
+
+// Plain implements print.Plainer.
+func (c change) Plain() string { return c.line(syntax.Quote) }
+
+// Raw is the answer in the format print.Unquoted.
+func (c change) Raw() print.Raw { return print.Raw(c.line(unquoted) + "\n") }
+
+func (c change) line(quote func(string) string) string {
+	if c.Key == nil { // progress
+		return fmt.Sprintf("%s\t%d", c.Type.Word, c.Revision)
+	}
+	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.line(quote))
+}
+
+var history = &command.Command{
+	Name: "history", Args: "KEY", Help: "Show the versions of a key, newest first.", Paged: true,
+	More: "Old versions are kept until the history is compacted. In a script, each line is put REV KEY VALUE or\n" +
+		"delete REV KEY, separated by tabs. If the values do not fit in a table, a terminal shows what each\n" +
+		"version has changed, as `compare` does.",
+	Example: "history greeting -limit 10",
+	New: func(f *flag.FlagSet) command.Run {
+		var r read
+		f.BoolVar(&r.stale, "stale", false, command.Hidden)
+		f.StringVar(&r.at, "at", "", command.Hidden)
+		limit := limitFlag(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			h, err := env.Client.History(ctx, args[0], r.options(client.Limit(limit(env)))...)
+			if err != nil {
+				return nil, err
+			}
+			noteAge(ctx, env, h.Header, h.Freshness)
+			var all versions // a history is bounded, and a member does not wait for a slow reader
+			for c, err := range h.All() {
+				if err != nil {
+					return nil, err
+				}
+				all = append(all, version{changeOf(c), pairOf(c.Prev)})
+			}
+			if len(all) == 0 {
+				return nil, command.NotFound("key not found, neither now nor in the history since revision %d", h.Oldest)
+			}
+			if h.More() {
+				noteMore(env, "versions")
+			}
+			return all, nil
+		}
+	},
+}
+
+var revert = &command.Command{
+	Name: "revert", Args: "KEY REV", Help: "Restore an old value of a key.", Writes: true,
+	More: "REV is a revision, as `history` shows it, and not a version. If the key did not exist at that revision,\n" +
+		"it is deleted; a person is asked first. You can revert this change, too. The key gets the lease that it\n" +
+		"had then. If that lease has ended, or the key belongs to a lock or an election, nothing changes.\n" +
+		"A revision that is older than the history works only if `history KEY` still lists it.",
+	Example: "revert greeting 12",
+	ForeignFlags: map[string]string{
+		"prefix": "to revert all keys with a prefix, run `backup FILE PREFIX -rev REV`, and then `restore FILE`",
+	},
+	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		revision, err := argument("REV", args[1], command.Uint[uint64])
+		if err != nil {
+			return nil, err
+		}
+		confirmed, err := confirmRevert(ctx, env, args[0], revision)
+		if !confirmed {
+			return command.Unchanged, err
+		}
+		r, err := unrecorded(env, only(args[0])).Revert(ctx, args[0], revision)
+		answer := reverted{written: writtenOf(r.Header), There: r.KV != nil}
+		if answer.There {
+			answer.versioned = &versioned{r.KV.Version}
+		} else if err == nil {
+			env.Note("The key did not exist at revision %d, so it does not exist now.", revision)
+		}
+		return answer, adviseOnRevert(ctx, env, args[0], revision, err)
+	},
+}
+
+// reverted is the answer to a revert.
+type reverted struct {
+	written
+	There      bool `json:"there" csv:"1"` // the key exists afterwards
+	*versioned `head:"-"`
+	timed
+}
+
+// versioned is a part of an answer about a key that exists.
+type versioned struct {
+	Version uint64 `json:"version" csv:"2"`
+}
+
+var compact = &command.Command{
+	Name: "compact", Args: "REV", Help: "Discard the history before a revision.", Writes: true,
+	More: "Keys keep their current values, but older changes can no longer be read or watched. `revert` still\n" +
+		"takes each revision that `history` lists for a key.\n" +
+		"Members also compact automatically; see `settings`.",
+	Example:      "compact 1000",
+	MoreExamples: []string{"compact 1000 -y"},
+	New: func(f *flag.FlagSet) command.Run {
+		yes := f.Bool("y", false, "do not ask")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			revision, err := argument("REV", args[0], command.Uint[uint64])
+			if err != nil {
+				return nil, err
+			}
+			if !*yes {
+				text := fmt.Sprintf("Discard the history before revision %d?", revision)
+				confirmed, err := session.Confirm(ctx, env, text)
+				if !confirmed {
+					return command.Unchanged, err
+				}
+			}
+			h, err := env.Client.Compact(ctx, revision)
+			return compacted{written: writtenOf(h), Oldest: revision}, err
+		}
+	},
+}
+
+// compacted is the answer to a compaction.
+type compacted struct {
+	written
+	Oldest uint64 `json:"oldest_revision" csv:"1"`
+	timed
+}

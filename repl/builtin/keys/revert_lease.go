@@ -1,0 +1,44 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"kv/client"
+	"kv/proto/kverr"
+	"kv/repl/command"
+)
+
+// refuseEndedLease returns the error of a revert to a version whose lease has ended. It shows a put that keeps the key
+// from becoming permanent: with the lease that the key has now, or else with a new time to live.
+func refuseEndedLease(ctx context.Context, env *command.Env, key string, revision uint64, cause error) error {
+	refusal := command.Misuse("%s, so nothing was reverted", kverr.From(cause).Text)
+	then, err := env.Client.Get(ctx, key, client.AtRevision(revision))
+	if errors.Is(err, client.ErrCompacted) { // then the version is that of the state right before the history
+		revision = kverr.From(err).Revision - 1
+		then, err = env.Client.Get(ctx, key, client.AtRevision(revision))
+	}
+	if err != nil || then.KV == nil {
+		return kverr.Advise(refusal, "`history` shows the old value, and `put` with -ttl writes it again.")
+	}
+	how, flags := "for an hour", []string{"-ttl", "1h"}
+	if now, err := env.Client.Get(ctx, key); err == nil && now.KV != nil && now.KV.Lease != 0 {
+		how, flags = "with the lease that the key has now", []string{"-keep-lease"}
+	}
+	value := string(then.KV.Value)
+	line := command.PasteLine(env.LineStart, []string{"put", key, value}, flags)
+	if len(value) > longValue || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+		from := []string{"-rev", fmt.Sprint(revision), "-raw"}
+		line = command.PasteLine(env.LineStart, []string{"get", key}, from) + " | " +
+			command.PasteLine(env.LineStart, []string{"put", key}, append(flags, "-"))
+		if env.LineStart == "" { // at the prompt, a pipe leads to another program
+			line = "set old = " + command.PasteLine("", []string{"get", key}, from[:2]) + "; " +
+				command.PasteLine("", []string{"put", key}, flags) + " $old"
+		}
+	}
+	return kverr.Advise(refusal, fmt.Sprintf("To write the old value %s: `%s`", how, line))
+}

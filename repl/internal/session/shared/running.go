@@ -1,6 +1,0 @@
-package shared
-
-import "sync/atomic"
-
-// Load is true while the command `load` runs a load. It is a value of a command.State.
-type Load struct{ atomic.Bool }

@@ -1,2 +1,0 @@
-// Package hostshell builds calls of the operating system's shell: sh, or cmd.exe on Windows.
-package hostshell

@@ -1,0 +1,121 @@
+package judge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"kv/repl/lessons/lessonfile"
+)
+
+// This file finds out when a step is done, and goes on to the next one.
+
+// lasting is the time after which the goal of a challenge has to hold again. The nodes are not asked at one instant, so
+// the old and the new leader of a transfer could otherwise count as two.
+const lasting = time.Second
+
+// canFinish reports whether the current step ends by itself once its goals hold. Only an answer ends a prediction.
+func (d *decision) canFinish() bool {
+	v := d.current()
+	return d.watched() && d.wrappingUp == nil && !v.End && !v.lost && !v.broken && v.Step.Prediction == nil
+}
+
+// look asks the nodes about the next goal, if it is time for that.
+func (d *decision) look() {
+	v := d.current()
+	if !d.lookWanted || d.looking || !d.canFinish() || v.reached == len(v.goals) {
+		return
+	}
+	look := Look{Goals: v.goals[v.reached], Since: v.began}
+	if v.challenge != nil {
+		look.Rules = v.challenge.Forbidden
+	}
+	if v.confirming {
+		look.Delay = lasting
+	}
+	d.looking, d.lookWanted, d.lookedFor = true, false, v.reached
+	d.emit(look)
+}
+
+// looked notes the result of a look. It is about the current visit, because no visit ends during a look.
+func (d *decision) looked(e Looked) {
+	v := d.current()
+	d.looking, d.lookWanted, d.nextLook = false, d.lookWanted || e.Met, d.after(LookEvery)
+	switch {
+	case e.Broken != nil:
+		v.broken = true
+		reason := cmp.Or(e.Broken.Reason, "That is against the rules of this challenge.")
+		d.tell(v, reason+" `learn again` starts the challenge again.")
+	case !e.Met || d.lookedFor != v.reached: // after a detour, the goals have to hold again from the first one on
+		v.confirming = false
+	case v.challenge != nil && v.reached == len(v.goals)-1 && !v.confirming:
+		v.confirming = true
+	default:
+		v.reached++
+	}
+}
+
+// finishIfDone ends the current step if it is done, and reports whether it is. A step without goals is done when all of
+// its commands have run.
+func (d *decision) finishIfDone() bool {
+	v := d.current()
+	if !d.canFinish() || v.reached < len(v.goals) || (len(v.goals) == 0 && len(v.open()) > 0) {
+		return false
+	}
+	d.excuseDetours(v)
+	// The text of a lesson that holds messages describes each of them, so it would be false after any detour.
+	if d.path.find(messages) >= 0 {
+		return false
+	}
+	d.finish(lessonfile.NoChoice, true)
+	return true
+}
+
+// excuseDetours is for a step whose goals hold. If some of its commands have not run, the person has found another way:
+// their last detour, and those with the names of the missing commands. A command that is still running is not
+// missing, since a look can see its effect before it ends.
+func (d *decision) excuseDetours(v *Visit) {
+	d.path.spare = nil
+	for _, i := range v.open() {
+		if v.running == nil || !v.running.IsAbout(v.Step.Script[i]) {
+			d.path.spare = append(d.path.spare, v.Step.Script[i])
+		}
+	}
+	for i, c := range v.detours {
+		replaces := func(in lessonfile.Instruction) bool { return in.Action.Name == c.Name || i == len(v.detours)-1 }
+		if slices.ContainsFunc(d.path.spare, replaces) {
+			d.path.excuse(c)
+		}
+	}
+}
+
+// finish ends the current step. choice is the answer to a prediction.
+func (d *decision) finish(choice int, earned bool) {
+	v := d.current()
+	isWrong := v.Step.Prediction != nil && choice != v.Step.Prediction.Right
+	c := Conclusion{Text: v.Step.Conclusion(choice), Earned: earned, Right: earned && !isWrong}
+	if v.At+1 < len(d.Lesson.Steps) {
+		d.advance(c)
+		return
+	}
+	d.wrappingUp = &c
+	d.emit(WrapUp{Earned: earned})
+}
+
+// advance begins the next step, or the end. The commands that were kept for it are judged before any other.
+func (d *decision) advance(c Conclusion) {
+	last := d.Current()
+	v := newVisit(d.Lesson, last.Number+1, last.At+1, d.Now)
+	v.Explanation, v.Remark, v.Solved = c.Text, c.Cluster, c.Earned && last.challenge != nil
+	if last.lost {
+		v.lose()
+	}
+	d.visits, d.lookWanted = with(d.visits, v), true
+	d.survey()
+	d.emit(Show{Visit: d.Current(), Conclusion: &c})
+	var kept []report
+	for _, command := range last.ahead {
+		kept = append(kept, report{Command: command, visit: v.Number})
+	}
+	d.queue = with(kept, d.queue...)
+}

@@ -1,5 +1,0 @@
-package playground
-
-import "time"
-
-func init() { electWait = time.Second }

@@ -1,0 +1,44 @@
+package session
+
+import (
+	"context"
+	"errors"
+
+	"kv/client"
+	"kv/repl/command"
+)
+
+// This file prepares the question that a destructive command asks a person.
+
+// IsAsked reports whether Env.Confirm asks a person. If it does not, a command sends no request that only its
+// question needs.
+func IsAsked(env *command.Env) bool { return env.Person() || env.Typed }
+
+// NeedMajority returns the error of a cluster that has no majority, so that a person does not confirm a write that
+// cannot succeed. It waits for an election as the write would. It does nothing if no person is asked.
+func NeedMajority(ctx context.Context, env *command.Env) error {
+	if !IsAsked(env) {
+		return nil
+	}
+	// A linearizable read needs a majority. An empty transaction is such a read, and needs no grant. But a member of
+	// etcd answers it from its own state.
+	var err error
+	if env.Client.IsEtcd(ctx) {
+		_, err = env.Client.Get(ctx, "health")
+	} else {
+		_, err = env.Client.Txn(ctx, client.Txn{})
+	}
+	if err == nil || errors.Is(err, client.ErrPermissionDenied) {
+		return nil
+	}
+	return err
+}
+
+// Confirm asks whether to go on with a write, once NeedMajority has found that it can succeed.
+func Confirm(ctx context.Context, env *command.Env, text string) (bool, error) {
+	err := NeedMajority(ctx, env)
+	if err != nil {
+		return false, err
+	}
+	return env.Confirm(text), nil
+}

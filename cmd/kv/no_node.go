@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/profile"
-	"kv/cmd/kv/internal/slip"
+	"kv/cmd/kv/internal/startadvice"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/dial"
 	"kv/repl/print"
@@ -26,12 +26,12 @@ func noNodeAdvice(cluster target.Cluster, useOther string) string {
 	if slices.ContainsFunc(cluster.Addresses, func(a string) bool { return !refusesLocally(a) }) {
 		return ""
 	}
-	other := slip.RunningMember()
+	other := startadvice.RunningMember()
 	otherwise := "To use another member, " + fmt.Sprintf(useOther, print.ShellAddress(cmp.Or(other, "HOST:PORT")))
 	if other != "" || hasCluster(cluster) { // -bootstrap could create a second cluster
 		return "No node runs there. To restart a node, repeat its command in the same folder.\n" + otherwise
 	}
-	if found := slip.OtherKVForClients(nil); found != "" { // it may belong to another cluster
+	if found := startadvice.OtherKVForClients(nil); found != "" { // it may belong to another cluster
 		return "No node runs there. Another kv answers at " + found + ".\nTo use it, " + fmt.Sprintf(useOther, found)
 	}
 	if !strings.HasSuffix(cluster.Addresses[0], ":8080") {

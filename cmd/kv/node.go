@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/console"
-	"kv/cmd/kv/internal/memory"
-	"kv/cmd/kv/internal/slip"
+	"kv/cmd/kv/internal/startadvice"
 	"kv/cmd/kv/internal/target"
-	"kv/cmd/kv/internal/timerslack"
+	"kv/cmd/kv/internal/tuning"
+
 	"kv/internal/textfile"
 	"kv/internal/words"
 	"kv/node"
@@ -42,7 +42,7 @@ type nodeFlags struct {
 	stopTimeout         time.Duration
 	links               []string // variables that are ignored; see serviceLink
 	overridden          []string // variables that are ignored, because the flags choose another way to start
-	advisor             *slip.Advisor
+	advisor             *startadvice.Advisor
 
 	forPerson    bool             // see isForPerson
 	console      *console.Console // nil unless the output is for a person
@@ -242,8 +242,8 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the transfer of leadership
 	log, flush := n.startLog()
 	defer flush()
-	timerslack.Raise()
-	limit := memory.SetLimit() // before the data is loaded
+	tuning.RaiseTimerSlack()
+	limit := tuning.SetMemoryLimit() // before the data is loaded
 	n.cfg.Logger, n.cfg.MemoryBytes, n.cfg.WrapListener = log, limit.Bytes, n.markIfOpen
 	if n.metricsAddr != "" { // before the data is loaded: a large store must not fail its liveness probe
 		server, err := n.serveMetrics()
@@ -262,7 +262,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	if err := textfile.HoldPipes(ctx, n.cfg.SecretFile); err != nil {
 		return err
 	}
-	err := n.serve(ctx, func() { limit.Log(log) }, func() { go memory.Tune(ctx) })
+	err := n.serve(ctx, func() { limit.Log(log) }, func() { go tuning.TuneGC(ctx) })
 	startAwaited := notifySocket() != "" && n.opened.Load() == nil // systemctl would wait for ever
 	if !n.waitsAfter(err) || startAwaited {
 		return err

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"kv/cmd/kv/internal/console"
-	"kv/cmd/kv/internal/slip"
+	"kv/cmd/kv/internal/startadvice"
 	"kv/internal/safefile"
 	"kv/node"
 	"kv/node/storage"
@@ -26,10 +26,10 @@ import (
 type argumentsKey struct{}
 
 // newAdvisor returns the advisor for the flags in f, which were read from the arguments in ctx.
-func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *slip.Advisor {
+func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *startadvice.Advisor {
 	c := n.cfg
-	typed := slip.Line{
-		Place: slip.Place{KVPort: c.KVPort, RaftPort: c.RaftPort, DataDir: c.DataDir},
+	typed := startadvice.Line{
+		Place: startadvice.Place{KVPort: c.KVPort, RaftPort: c.RaftPort, DataDir: c.DataDir},
 		Name:  c.Name, Bootstrap: c.Bootstrap, Join: n.join, HasToken: c.Token != "",
 	}
 	// Most flags do not keep their text, so the arguments are read again.
@@ -53,7 +53,7 @@ func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *slip.Advis
 	})
 	args, _ := ctx.Value(argumentsKey{}).([]string)
 	_, _ = command.SetFlags(again, args, false) // they were accepted before
-	return slip.New(typed, c.Host, c.Network)
+	return startadvice.New(typed, c.Host, c.Network)
 }
 
 // advises reports whether the node gets advice about its command. With -peers or advertised addresses it is not one of
@@ -80,7 +80,7 @@ func (n *nodeFlags) notOpened(err error) error {
 }
 
 // nameHolder adds to an error on a terminal how to stop the node that has caused it, if another node has.
-func (s streams) nameHolder(advisor *slip.Advisor, err error) error {
+func (s streams) nameHolder(advisor *startadvice.Advisor, err error) error {
 	if !repl.Terminal(s.err, s.err) {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"kv/cmd/kv/internal/console"
-	"kv/cmd/kv/internal/slip"
+	"kv/cmd/kv/internal/startadvice"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/words"
 	"kv/node"
@@ -34,7 +34,7 @@ func (n *nodeFlags) greet(member *node.Node) {
 func (n *nodeFlags) greetPeer(member *node.Node) {
 	create := []string{n.advisor.Program + " init " + words.ShellWord(member.KVAddress())}
 	if n.cfg.SecretFile != "" {
-		create = append(create, n.secretFlag(slip.WholePath))
+		create = append(create, n.secretFlag(startadvice.WholePath))
 	}
 	n.console.Greet(
 		n.introduce(member, "is waiting for the cluster of "+words.List(n.cfg.Peers)),
@@ -79,7 +79,7 @@ func (n *nodeFlags) greetMember(member *node.Node) {
 func (n *nodeFlags) introduce(member *node.Node, state string) console.Paragraph {
 	return console.Paragraph{
 		Text: member.Name() + " " + state + ",",
-		End:  "with its data in " + slip.WholePath(n.dataDir()) + ".",
+		End:  "with its data in " + startadvice.WholePath(n.dataDir()) + ".",
 	}
 }
 
@@ -143,7 +143,7 @@ func (n *nodeFlags) asAdmin(member *node.Node, subcommand string) []string {
 }
 
 // fileFlag returns a flag with the absolute path of a file, because the next terminal may be in another directory.
-func fileFlag(name, file string) string { return name + " " + slip.WholePath(file) }
+func fileFlag(name, file string) string { return name + " " + startadvice.WholePath(file) }
 
 func step(text string, command ...string) console.Paragraph {
 	return console.Paragraph{Text: text, Command: command}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/profile"
-	"kv/cmd/kv/internal/slip"
+	"kv/cmd/kv/internal/startadvice"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/textfile"
 	"kv/node"
@@ -134,7 +134,7 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 	other := ""
 	hasPrompt := p.file == "" && p.lines == "" && repl.Terminal(p.in, p.in)
 	if hasPrompt && !p.cfg.FreePorts { // commands that are meant for another kv must not reach this playground
-		other = slip.OtherKV(nil)
+		other = startadvice.OtherKV(nil)
 		p.cfg.FreePorts = other != ""
 	}
 	return p.withCluster(ctx, func(cfg repl.Config) error {

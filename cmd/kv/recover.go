@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/cmd/kv/internal/slip"
+	"kv/cmd/kv/internal/startadvice"
 	"kv/internal/safefile"
 	"kv/internal/words"
 	"kv/node"
@@ -38,7 +38,7 @@ func (s streams) recover() *command.Command {
 				}
 				r, err := node.OpenRecovery(ctx, *dir)
 				if err != nil {
-					advisor := slip.New(slip.Line{Place: slip.Place{DataDir: *dir}}, "", nil)
+					advisor := startadvice.New(startadvice.Line{Place: startadvice.Place{DataDir: *dir}}, "", nil)
 					return nil, s.nameHolder(advisor, safefile.Explain(err, "data directory "+*dir))
 				}
 				defer r.Close()

@@ -1,0 +1,5 @@
+//go:build !linux && !darwin && !windows
+
+package tuning
+
+func machineMemory() uint64 { return 0 }

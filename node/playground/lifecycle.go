@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"kv/node/members/safeguard"
+	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -146,7 +144,7 @@ func (s *slot) loseUnsynced() error {
 	if err := s.disk.Lose(); err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(s.dir, "member.json")); errors.Is(err, fs.ErrNotExist) {
+	if !storage.HasIdentity(s.dir) {
 		s.state = Wiped
 	}
 	return nil

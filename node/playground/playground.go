@@ -131,7 +131,7 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 func (c *Cluster) checkUnused() error {
 	for _, name := range allNames {
 		dir := filepath.Join(c.dir, name)
-		if _, err := os.Stat(filepath.Join(dir, "member.json")); err != nil {
+		if !storage.HasIdentity(dir) {
 			continue
 		}
 		d, err := storage.OpenDir(dir, nil)
@@ -148,17 +148,17 @@ func (c *Cluster) checkUnused() error {
 // names returns the names of the nodes in Dir, or of new ones, and which of them bootstraps the cluster, ""
 // if it exists.
 func (c *Cluster) names() (names []string, founder string, err error) {
-	found, err := filepath.Glob(filepath.Join(c.dir, "n[1-9]", "member.json"))
-	if err != nil {
-		return nil, "", err
-	}
 	count, founded := c.cfg.Nodes, false
-	for _, path := range found {
-		name := filepath.Base(filepath.Dir(path))
+	for _, name := range allNames {
+		dir := filepath.Join(c.dir, name)
+		if !storage.HasIdentity(dir) {
+			continue
+		}
 		names = append(names, name)
 		// The first node may have a log and no cluster yet. Bootstrapping it again is safe.
-		_, err := os.Stat(filepath.Join(c.dir, name, "log"))
-		founded = founded || err == nil && name != allNames[0]
+		if name != allNames[0] && storage.HasLog(dir) {
+			founded = true
+		}
 	}
 	switch {
 	case len(names) > 0 && count > 0 && count != len(names):

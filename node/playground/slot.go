@@ -120,7 +120,7 @@ func (s *slot) alive() *node.Node {
 func (c *Cluster) open(s *slot, bootstrap bool) (err error) {
 	cfg := c.config(s)
 	cfg.Bootstrap = bootstrap
-	if _, err := os.Stat(filepath.Join(s.dir, "member.json")); err == nil {
+	if storage.HasIdentity(s.dir) {
 		return c.run(s, cfg)
 	}
 	// A new node: bind the ports here, so that others can be chosen.

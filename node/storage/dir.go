@@ -12,10 +12,10 @@ import (
 // ErrLocked is wrapped by OpenDir's error when another process has the directory.
 var ErrLocked = errors.New("in use by another process")
 
-const (
-	formatFile = "FORMAT"
-	lockFile   = "LOCK"
-)
+const formatFile = "FORMAT"
+
+// LockFile is the name of the file that a node keeps open in its data directory.
+const LockFile = "LOCK"
 
 // Dir is the data directory of a member, held by this process alone.
 type Dir struct {
@@ -72,12 +72,12 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 
 func (d *Dir) tryLock() error {
 	// Package flock would follow a symbolic link and create a file at its end; this call fails.
-	f, err := d.disk.openFile(lockFile, os.O_CREATE|os.O_RDWR)
+	f, err := d.disk.openFile(LockFile, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return fmt.Errorf("lock data directory: %w", err)
 	}
 	d.lockFile = f
-	d.disk.giveAway(lockFile)
+	d.disk.giveAway(LockFile)
 	lock := newFileLock(f.Name())
 	ok, err := lock.TryLock()
 	if err != nil {
@@ -101,7 +101,7 @@ func (d *Dir) isNew() (bool, error) {
 	isNew := true
 	for _, f := range files {
 		switch f.Name() {
-		case lockFile, formatFile + tmpSuffix:
+		case LockFile, formatFile + tmpSuffix:
 		case formatFile:
 			return false, d.readFormat()
 		default:

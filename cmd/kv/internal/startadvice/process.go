@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"kv/node/storage"
 )
 
 // This file asks Linux's kernel about the other processes of this user; see proc(5). A process may end at any moment,
@@ -23,8 +25,8 @@ type process int
 
 const unknown process = 0
 
-// lockName is the file that a node keeps open in its data directory.
-const lockName = "/LOCK"
+// lockName ends the path of the file that a node keeps open in its data directory.
+const lockName = "/" + storage.LockFile
 
 func (p process) path(name string) string { return fmt.Sprintf("/proc/%d/%s", p, name) }
 

@@ -36,7 +36,7 @@ func seeded(t *testing.T) *rand.Rand {
 var (
 	typablePieces = append(strings.Split("ab'\"$`\\-- !#&()*;<>?[]^{}|~=:@,%", ""),
 		"$(touch ran)", "`touch ran`", ";touch ran;", ">ran ", `\'`, "!#", "$HOME", " -run=id", "%self")
-	printablePieces = append([]string{"é", "ß", "日", "\u00a0", "é\u200d"}, typablePieces...)
+	printablePieces = append([]string{"é", "ß", "日", "\u00a0", "क\u200d"}, typablePieces...)
 	allPieces       = append(strings.Split("\x01 \x1b[2J \x7f \t \n \r \u0085 \xc3", " "), printablePieces...)
 )
 
@@ -135,7 +135,7 @@ func TestNamesThatZshMayNotPrint(t *testing.T) {
 	t.Parallel()
 	k := newKeyboard(t, "zsh", anyUTF8)
 	k.startCompleting()
-	for _, name := range []string{"aé\u200dZ", "aé\u0378Z"} {
+	for _, name := range []string{"aक\u200dZ", "aé\u0378Z"} {
 		k.store(name)
 		for _, quote := range quotes {
 			k.expectCompleted(name, "a", quote)

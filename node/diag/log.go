@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/words"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -225,8 +226,11 @@ func shown(key []byte, most int) string {
 		}
 		key, end = key[:cut], "…"
 	}
-	quoted := fmt.Sprintf("%q", key)
-	if plain := string(key); quoted == `"`+plain+`"` && plain != "" && !strings.Contains(plain, " ") {
+	plain, quoted := string(key), fmt.Sprintf("%q", key)
+	if words.Shown(plain) == len(plain) { // %q would take a joined emoji apart
+		quoted = `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(plain) + `"`
+	}
+	if quoted == `"`+plain+`"` && plain != "" && !strings.Contains(plain, " ") {
 		return plain + end
 	}
 	return quoted + end

@@ -2,8 +2,9 @@ package syntax
 
 import (
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"kv/internal/words"
 )
 
 // Quote returns the shortest text that Parse reads back as this one word, byte for byte. It is one line of
@@ -48,28 +49,7 @@ const special = " ;'\"\\#$"
 func operator(c byte) bool { return c == '|' || c == '>' }
 
 // Printable reports whether a text is UTF-8 that a terminal shows as it is.
-func Printable(text string) bool {
-	if !utf8.ValidString(text) {
-		return false
-	}
-	before := ' '
-	for _, r := range text {
-		if !showable(before, r) {
-			return false
-		}
-		before = r
-	}
-	return true
-}
-
-// showable excludes control and format characters, and those for private use. Joiners are a part of some
-// scripts and emojis; elsewhere they would be invisible.
-func showable(before, r rune) bool {
-	if r == '\u200c' || r == '\u200d' {
-		return before >= utf8.RuneSelf && showable(' ', before)
-	}
-	return r == ' ' || (unicode.IsGraphic(r) && !unicode.IsSpace(r))
-}
+func Printable(text string) bool { return words.Shown(text) == len(text) }
 
 // escapeDouble escapes the characters that mean something between double quotes.
 var escapeDouble = strings.NewReplacer(`"`, `\"`, `\`, `\\`, `$`, `\$`)
@@ -80,15 +60,14 @@ func Escape(text string, replace func(hidden string) string) string {
 		return text
 	}
 	var b strings.Builder
-	before := ' '
 	for len(text) > 0 {
-		r, size := utf8.DecodeRuneInString(text)
-		if (r == utf8.RuneError && size == 1) || !showable(before, r) {
-			b.WriteString(replace(text[:size]))
-		} else {
-			b.WriteString(text[:size])
+		shown := words.Shown(text)
+		b.WriteString(text[:shown])
+		_, size := utf8.DecodeRuneInString(text[shown:])
+		if size > 0 {
+			b.WriteString(replace(text[shown : shown+size]))
 		}
-		before, text = r, text[size:]
+		text = text[shown+size:]
 	}
 	return b.String()
 }

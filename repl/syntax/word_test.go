@@ -124,13 +124,18 @@ func TestALexerKnowsTheVariableItEndsIn(t *testing.T) {
 // What is written with joiners is text; alone they would be hidden, and are escaped.
 func TestJoiners(t *testing.T) {
 	t.Parallel()
+	const wales = "🏴\U000e0067\U000e0062\U000e0077\U000e006c\U000e0073\U000e007f"
 	for word, want := range map[string]string{
-		"👩\u200d👧":       "👩\u200d👧",
-		"می\u200cخواهم":  "می\u200cخواهم",
-		"a\u200db":       `"a\xe2\x80\x8db"`,
-		"\u200d":         `"\xe2\x80\x8d"`,
-		"é\u200d\u200d'": `"é` + "\u200d" + `\xe2\x80\x8d'"`,
-		"ü\u202ex":       `"ü\xe2\x80\xaex"`,
+		"👩\u200d👧":        "👩\u200d👧",
+		"می\u200cخواهم":   "می\u200cخواهم",
+		"a\u200db":        `"a\xe2\x80\x8db"`,
+		"\u200d":          `"\xe2\x80\x8d"`,
+		"é\u200dж\u200cb": `"é\xe2\x80\x8dж\xe2\x80\x8cb"`,
+		"👩\u200d\u200d'":  `"👩` + "\u200d" + `\xe2\x80\x8d'"`,
+		"🏳\ufe0f\u200d🌈":  "🏳\ufe0f\u200d🌈",
+		wales:             wales,
+		"🏴\U000e0067":     `"🏴\xf3\xa0\x81\xa7"`,
+		"ü\u202ex":        `"ü\xe2\x80\xaex"`,
 	} {
 		if got := Quote(word); got != want {
 			t.Errorf("%q is quoted as %s, want %s", word, got, want)

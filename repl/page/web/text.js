@@ -22,13 +22,27 @@ function decode(bytes) {
 }
 
 /**
+ * Matches a control or format character. Its group matches those that are a part of the text, by the rules of
+ * words.Shown: the tags of a flag, and a joiner in an emoji or in a script such as Persian.
+ */
+const hidden = /(\u{1f3f4}\u{e0067}\u{e0062}[\u{e0061}-\u{e007a}]{3}\u{e007f}|(?<=[^\p{ASCII}\p{Ll}\p{Lu}\p{sc=Han}\p{C}\p{Z}])[\u200c\u200d])|[\p{Cc}\p{Cf}]/gu
+
+/**
+ * Replaces each character that cannot be seen, or that changes how others are shown.
+ * @param {string} text
+ * @param {(character: string) => string} replace
+ */
+export const escaped = (text, replace) => text.replace(hidden, (character, shown) => shown ?? replace(character))
+
+/**
  * Returns bytes as a terminal gets them: with \xNN for what is not UTF-8, and for control and format characters.
  * @param {string} bytes
  * @param {boolean} [hasLines] Newlines and tabs stay.
  */
-export const textOf = (bytes, hasLines = false) => bytes
-  .replace(/[\xc0-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf7][\x80-\xbf]{3}|[\x80-\xff]/g, decode)
-  .replace(/[\p{Cc}\p{Cf}]/gu, hidden => hasLines && '\n\t'.includes(hidden) ? hidden : inHex(bytesOf(hidden)))
+export const textOf = (bytes, hasLines = false) => escaped(
+  bytes.replace(/[\xc0-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf7][\x80-\xbf]{3}|[\x80-\xff]/g, decode),
+  character => hasLines && '\n\t'.includes(character) ? character : inHex(bytesOf(character)),
+)
 
 const mostIndented = 20 // levels
 

@@ -1,6 +1,7 @@
 // Puts numbers, names, entries and messages into words.
 import { grouped } from './dom.js'
 import { entryAt, hides, isRunning, memberOf } from './frame.js'
+import { escaped } from './text.js'
 
 /** @import { Entry, Frame } from './frame.js' */
 /** @import { Message } from './types.js' */
@@ -45,7 +46,7 @@ export const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1)
 export const range = (from, to) => (from === to ? `${from}` : `${from}–${to}`)
 
 /** @param {number} bytes */
-const size = bytes => (bytes < 1024 ? `${bytes} B` : `${Math.round(bytes / 1024)} KiB`)
+export const size = bytes => (bytes < 1024 ? `${bytes} B` : `${Math.round(bytes / 1024)} KiB`)
 
 /**
  * Returns what an entry does, in the longest and then in shorter forms. A put with a condition may change nothing, so
@@ -158,7 +159,7 @@ export function shortName(name, names) {
  * Shows control and format characters, such as those that reverse the direction of a line, as a box.
  * @param {string} text
  */
-export const visible = text => text.replace(/[\p{Cc}\p{Cf}]/gu, '\ufffd')
+export const visible = text => escaped(text, () => '\ufffd')
 
 /**
  * Reports whether two texts begin with the same sentence, however they are wrapped.

@@ -287,7 +287,7 @@ func (c *collector) describe(now condition.Condition) []member {
 	for name, n := range nodes {
 		if n.State != playground.Wiped { // nothing is left of it
 			waiting := member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)}
-			waiting.Fault = faultOf(c.env.Playground, name)
+			waiting.Fault, waiting.Outside = faultOf(c.env.Playground, name), len(c.cluster.Members) > 0
 			all = append(all, waiting)
 		}
 	}

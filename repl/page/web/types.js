@@ -79,6 +79,7 @@ export {}
  * @property {string} state
  * @property {string} role
  * @property {boolean} voter
+ * @property {boolean} outside
  * @property {boolean} reachable
  * @property {boolean} stalled
  * @property {string} fault

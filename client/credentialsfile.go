@@ -15,6 +15,7 @@ import (
 	"kv/client/internal/route"
 	"kv/internal/dial"
 	"kv/internal/pki"
+	"kv/internal/quorum"
 	"kv/internal/safefile"
 	"kv/internal/textfile"
 	kvv1 "kv/proto/kv/v1"
@@ -161,7 +162,7 @@ func (f *credentialsFile) isOwnCluster(advertised, reached []string) bool {
 	own := canonical(f.current.Addresses)
 	hasAnswered := len(missing(own, canonical(reached))) < len(own)
 	unchecked := missing(own, canonical(slices.Concat(advertised, f.dialed)))
-	return hasAnswered && 2*len(unchecked) <= len(own)
+	return hasAnswered && len(unchecked) < quorum.Majority(len(own))
 }
 
 // canonical returns addresses in a form in which they can be compared.

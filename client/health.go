@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client/internal/route"
+	"kv/internal/quorum"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -194,7 +195,7 @@ func assess(reports []report) (h Health, ok bool) {
 		follows := answered[name].GetLeader().GetName() == h.Leader.Name && answered[name].GetTerm() == h.Leader.Term
 		return m.GetReachable() || name == h.Leader.Name || m.GetNeverContacted() && follows // a new leader has not contacted anyone
 	})
-	h.Quorum = h.Leader.Term == highest && m.GetFromLeader() && h.Reachable > h.Voters/2
+	h.Quorum = h.Leader.Term == highest && m.GetFromLeader() && h.Reachable >= quorum.Majority(h.Voters)
 	return h, true
 }
 

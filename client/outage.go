@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kv/client/internal/route"
+	"kv/internal/quorum"
 )
 
 // lateVerdict is how long the members may need to notice a failure. Until then, a leader counts on a frozen follower,
@@ -54,7 +55,7 @@ func (c *Client) watchMajority(ctx context.Context, d time.Duration, cutoff *rou
 		// If members have answered the task, their silence may only mean that the task fills a slow link.
 		isSilent := err != nil && !cutoff.Answered()
 		// On etcd, Reachable counts only the members that this client reaches, but a leader proves a majority.
-		if isSilent || (!h.Quorum && h.Voters > 0 && h.Reachable <= h.Voters/2) {
+		if isSilent || (!h.Quorum && h.Voters > 0 && h.Reachable < quorum.Majority(h.Voters)) {
 			cutoff.Reach()
 			return
 		}

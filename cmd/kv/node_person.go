@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/console"
+	"kv/internal/quorum"
 	"kv/internal/words"
 	"kv/node"
 	"kv/repl/command"
@@ -101,7 +102,7 @@ func (n *nodeFlags) tellOfMissingLeader(ctx context.Context, member *node.Node) 
 // neededVoters says which of the other voters a member needs for a majority, as in "n2 or n3".
 func neededVoters(self string, voters []string) string {
 	others := slices.DeleteFunc(slices.Sorted(slices.Values(voters)), func(name string) bool { return name == self })
-	needed := len(voters)/2 + 1
+	needed := quorum.Majority(len(voters))
 	if slices.Contains(voters, self) {
 		needed--
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/internal/dial"
+	"kv/internal/quorum"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -211,7 +212,7 @@ func (f *failover) shouldCampaign(ctx context.Context, leader Server, cause kvv1
 			lost++
 		}
 	}
-	return votes && lost > voters/2 && self.best(rivals, late)
+	return votes && lost >= quorum.Majority(voters) && self.best(rivals, late)
 }
 
 type candidate struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"kv/internal/quorum"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -130,7 +131,7 @@ func (m *membership) watchPeers(ctx context.Context) {
 			clear(h.since)
 			continue
 		}
-		if seen := m.checkPeers(h); seen.Voters-seen.Lost <= seen.Voters/2 {
+		if seen := m.checkPeers(h); seen.Voters-seen.Lost < quorum.Majority(seen.Voters) {
 			every = usual / 10 // writes resume with the next answer, and until this check the cluster is said to have no leader
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/internal/quorum"
 )
 
 const (
@@ -47,7 +49,7 @@ func (r *reads) quorumInTerm(ctx context.Context, term uint64) bool {
 	if r.info.server(r.cfg.ID).Voter {
 		self = 1
 	}
-	needed := (len(others)+self)/2 + 1 - self
+	needed := quorum.Majority(len(others)+self) - self
 	began, patience := time.Now(), time.Duration(0)
 	if q := r.quickest.Load(); q != nil && began.Before(q.until) && !r.cfg.Clock.Paused() {
 		others, patience = q.first(others), q.patience

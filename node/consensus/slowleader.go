@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"kv/internal/quorum"
 )
 
 // A leader applies no entry before its own disk has it (parallelwrite.go). So one slow disk delays every write if it is
@@ -84,7 +86,7 @@ func (s situation) successor() string {
 		return ""
 	}
 	quick := s.quickVoters()
-	majority := (len(s.voters)+1)/2 + 1
+	majority := quorum.Majority(len(s.voters) + 1)
 	for _, candidate := range quick {
 		votes := 0
 		for _, voter := range quick {

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	kvv1 "kv/proto/kv/v1"
+
+	"kv/internal/quorum"
 )
 
 // RaftState returns what the library keeps private of the state in figure 2 of the Raft paper, for the role and the term that
@@ -44,7 +46,7 @@ func (i *info) candidacy(term uint64) *kvv1.Candidacy {
 		return nil
 	}
 	voters := len(i.otherVoters()) + 1
-	e := &kvv1.Candidacy{Term: term, PreVote: round.Pre, Needed: uint32(voters/2 + 1)}
+	e := &kvv1.Candidacy{Term: term, PreVote: round.Pre, Needed: uint32(quorum.Majority(voters))}
 	if round.Pre || i.votedFor(term) == self {
 		e.Votes = append(e.Votes, self)
 	}

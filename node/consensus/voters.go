@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/quorum"
 	"kv/proto/kverr"
 )
 
@@ -70,7 +71,7 @@ func (m *membership) CheckRemoval(ctx context.Context, id string) error {
 	if len(left) == 0 {
 		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", Name(id))
 	}
-	majority := len(left)/2 + 1
+	majority := quorum.Majority(len(left))
 	storing, err := m.storing(ctx, left, majority)
 	switch answering := m.answering(left); {
 	case err != nil || storing >= majority:

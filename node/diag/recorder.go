@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/quorum"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -186,7 +187,7 @@ func (r *Recorder) leaderChanged(e consensus.LeaderChanged) {
 
 func (r *Recorder) quorumSeen(e consensus.QuorumSeen) {
 	ev := &kvv1.Event{Cause: kvv1.Event_CAUSE_VOTERS_ANSWERING, Count: uint64(e.Answering), Voters: uint32(e.Voters)}
-	switch majority := e.Voters/2 + 1; {
+	switch majority := quorum.Majority(e.Voters); {
 	case r.role != kvv1.Role_ROLE_LEADER: // the member stepped down during the check
 	case e.Voters-e.Lost < majority:
 		r.loseQuorum(ev)

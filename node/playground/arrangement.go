@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"kv/internal/quorum"
 	"kv/internal/words"
 
 	"kv/proto/kverr"
@@ -167,7 +168,7 @@ func (a Arrangement) Warning() string {
 	if a.checkLimits() != nil || a.whyImpossible() != "" {
 		return ""
 	}
-	majority := len(a.Logs)/2 + 1
+	majority := quorum.Majority(len(a.Logs))
 	for _, log := range a.Logs {
 		for i, term := range log {
 			if i > 0 && log[i-1] == term {

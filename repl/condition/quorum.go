@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"kv/internal/quorum"
 	"kv/internal/words"
 )
 
@@ -14,7 +15,7 @@ type Quorum struct {
 }
 
 // Needed returns how many voters are a majority.
-func (q Quorum) Needed() int { return q.Voters/2 + 1 }
+func (q Quorum) Needed() int { return quorum.Majority(q.Voters) }
 
 // Majority reports whether the cluster can elect a leader and accept writes.
 func (q Quorum) Majority() bool { return q.Reachable >= q.Needed() }

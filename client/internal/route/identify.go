@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/internal/mux"
+	"kv/internal/quorum"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -126,7 +127,7 @@ func (r *Router) askSeeds(ctx context.Context, i *identification) {
 				continue
 			}
 			i.answered, headers[a.address] = true, a.header
-			if 2*len(headers) > len(seeds) {
+			if len(headers) >= quorum.Majority(len(seeds)) {
 				enough = time.After(majorityDelay)
 			} else {
 				enough = time.After(attemptDelay)
@@ -192,7 +193,7 @@ func (m *members) identify(headers map[string]*kvv1.Header) {
 	if len(ids) == 1 && m.id == "" {
 		m.id = ids[0]
 	}
-	m.identified.Store(2*len(m.clusters) > len(m.seeds))
+	m.identified.Store(len(m.clusters) >= quorum.Majority(len(m.seeds)))
 	for _, a := range slices.Backward(m.seeds) { // the first one is preferred
 		if h := headers[a]; h != nil {
 			m.applied.Store(max(m.applied.Load(), h.GetAppliedIndex()))

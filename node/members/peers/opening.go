@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"kv/internal/quorum"
 	"kv/internal/wait"
 	"kv/node/members"
 	kvv1 "kv/proto/kv/v1"
@@ -72,7 +73,7 @@ func (o *Opening) majorityVotes() bool {
 			voting++
 		}
 	}
-	return voting > len(founders)/2
+	return voting >= quorum.Majority(len(founders))
 }
 
 // openElsewhere reports whether another member has seen that majority. This one may have been down until after some of them

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/quorum"
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -107,7 +108,7 @@ func lostMajority(members *kvv1.MembersResponse, empty []*kvv1.Member) (lost []s
 			lost = append(lost, row.GetName())
 		}
 	}
-	if voters-len(lost) > voters/2 {
+	if voters-len(lost) >= quorum.Majority(voters) {
 		return nil
 	}
 	slices.Sort(lost)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/quorum"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
@@ -34,7 +35,7 @@ func readMeasuredRecord(ctx context.Context, env *command.Env) (record, error) {
 	r, err := readRecord(ctx, c, "", 0)
 	_, leader := historyOf(r).lastLeaders()
 	voters := r.answeringVoters()
-	if err != nil || leader.Term != 0 || len(voters) <= r.voters/2 {
+	if err != nil || leader.Term != 0 || len(voters) < quorum.Majority(r.voters) {
 		return r, err
 	}
 	m := measures{links: cluster.CheckLinks(ctx, env, voters, voters), syncs: make(map[string]time.Duration)}
@@ -88,7 +89,7 @@ func (x *explanation) sayDelays(r record) bool {
 		return !slices.ContainsFunc(r.measures.links.Between(a, b), cluster.Link.Failed)
 	}
 	delays := r.measures.delays(voters)
-	if len(delays) == 0 || r.voters == 1 || cluster.LinkedGroup(voters, r.voters/2+1, mayWork) == nil {
+	if len(delays) == 0 || r.voters == 1 || cluster.LinkedGroup(voters, quorum.Majority(r.voters), mayWork) == nil {
 		return false
 	}
 	x.say("Enough voters answer, but elections are slow: %s.", strings.Join(delays, ", and "))
@@ -101,7 +102,7 @@ func (x *explanation) sayCandidates(r record, h *history) {
 	if x.sayDelays(r) {
 		return
 	}
-	needed, running := r.voters/2+1, r.voters-len(h.halted(r))
+	needed, running := quorum.Majority(r.voters), r.voters-len(h.halted(r))
 	reached := min(mostReached(r, h), running)
 	areLinked := cluster.LinkedGroup(r.answeringVoters(), needed, r.measures.links.Work) != nil
 	const tooFew = "A candidate needs %d of %d votes but can get only %d, because "

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/quorum"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -42,7 +43,7 @@ func (l logs) markUncommitted(entries []entry, voters []string, r record) {
 				lacking++
 			}
 		}
-		if e.State == maybeCommitted && lacking > len(voters)/2 {
+		if e.State == maybeCommitted && lacking >= quorum.Majority(len(voters)) {
 			entries[i].State = notCommitted
 		}
 	}

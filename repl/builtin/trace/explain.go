@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/quorum"
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
@@ -323,7 +324,7 @@ func (all *writeSteps) addStored(at time.Time, member string) {
 }
 
 // needed is how many voters are a majority.
-func (all *writeSteps) needed() int { return len(all.voters)/2 + 1 }
+func (all *writeSteps) needed() int { return quorum.Majority(len(all.voters)) }
 
 // say adds a sentence to the summary.
 func (all *writeSteps) say(format string, args ...any) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kv/client"
+	"kv/internal/quorum"
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -61,7 +62,7 @@ func (t tally) voters(granted bool) (names []string) {
 
 // sentences says how the candidate stands among so many voters, of which some are down or paused.
 func (t tally) sentences(voters int, halted []string) string {
-	needed, votes, success := voters/2+1, "votes", "wins"
+	needed, votes, success := quorum.Majority(voters), "votes", "wins"
 	if t.preVote {
 		votes, success = "pre-votes", "asks for votes"
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/quorum"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -275,7 +276,9 @@ func whyElection(r record) explanation {
 }
 
 // mayHide reports whether the members that did not answer may run, and are enough to have a leader.
-func (h *history) mayHide(r record) bool { return len(r.votersOf(h.mayRun(r))) > r.voters/2 }
+func (h *history) mayHide(r record) bool {
+	return len(r.votersOf(h.mayRun(r))) >= quorum.Majority(r.voters)
+}
 
 // mayRun returns the members that did not answer, and are not known to be down or paused.
 func (h *history) mayRun(r record) []string {

@@ -10,6 +10,7 @@ import (
 
 	"kv/client/internal/route"
 	"kv/internal/pki"
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -135,10 +136,8 @@ func checkRenewal(old *Credentials, leaf *x509.Certificate) error {
 
 // keepRenewing renews the certificate until ctx ends.
 func (c *Client) keepRenewing(ctx context.Context) {
-	for wait, isFirst := time.Second, true; ; isFirst = false {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+	for pause, isFirst := time.Second, true; ; isFirst = false {
+		if !wait.Sleep(ctx, pause) {
 			return
 		}
 		if !isFirst { // at first, a program that this one has started may be reading the pipe
@@ -147,6 +146,6 @@ func (c *Client) keepRenewing(ctx context.Context) {
 		if err := c.Renew(ctx); err != nil && ctx.Err() == nil {
 			c.cfg.Logger.Warn("cannot renew the certificate", "error", err)
 		}
-		wait = min(max(time.Until(c.Credentials().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
+		pause = min(max(time.Until(c.Credentials().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"kv/client/internal/route"
 	"kv/internal/quorum"
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -266,11 +267,11 @@ func (c *Client) awaitChange(ctx context.Context, address string) bool {
 		c.versions.mu.Lock()
 		seen, known := c.versions.seen[address]
 		c.versions.mu.Unlock()
-		wait := changeWait
+		longest := changeWait
 		if !known {
-			wait = 0
+			longest = 0
 		}
-		now := c.version(ctx, address, seen, wait)
+		now := c.version(ctx, address, seen, longest)
 		if ctx.Err() != nil {
 			return false
 		}
@@ -283,10 +284,7 @@ func (c *Client) awaitChange(ctx context.Context, address string) bool {
 			c.versions.seen[address] = now
 			return true
 		}
-		select {
-		case <-time.After(changePause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, changePause)
 	}
 	return false
 }

@@ -7,6 +7,7 @@ import (
 
 	"kv/client/internal/route"
 	"kv/internal/quorum"
+	"kv/internal/wait"
 )
 
 // lateVerdict is how long the members may need to notice a failure. Until then, a leader counts on a frozen follower,
@@ -40,10 +41,7 @@ func (c *Client) LimitOutage(ctx context.Context, d time.Duration) (_ context.Co
 // watchMajority reaches a cutoff if there is no majority after d. A task that ends well before d causes no request.
 func (c *Client) watchMajority(ctx context.Context, d time.Duration, cutoff *route.Cutoff) {
 	round, last := min(d/2, healthTimeout), time.Now().Add(d+lateVerdict)
-	select {
-	case <-time.After(d - round):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, d-round)
 	for ctx.Err() == nil && time.Now().Before(last) {
 		asking, cancel := context.WithTimeout(ctx, round)
 		h, err := c.Health(asking)

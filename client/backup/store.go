@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 )
 
 // Store is a cluster to save or to restore. Of returns that of a client.
@@ -123,9 +124,7 @@ func awaitLoaded(ctx context.Context, c fullStore, member string) (client.Status
 		case time.Since(progress) > loadStall:
 			return s, fmt.Errorf("%s has not caught up with the leader, so the file would lack keys; read from another member", s.Member)
 		}
-		select {
-		case <-time.After(loadPoll):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, loadPoll) {
 			return s, ctx.Err()
 		}
 	}

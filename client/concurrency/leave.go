@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/client/internal/route"
 	"kv/internal/mux"
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -56,7 +57,7 @@ func insist(ctx context.Context, try func(context.Context) (done bool)) bool {
 		bounded, cancel := context.WithTimeout(ctx, timeout)
 		done := try(bounded)
 		cancel()
-		if done || !sleep(ctx, pauses.NextBackOff()) {
+		if done || !wait.Sleep(ctx, pauses.NextBackOff()) {
 			return done
 		}
 	}

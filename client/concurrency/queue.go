@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/client/internal/queuekey"
+	"kv/internal/wait"
 	"kv/proto/kverr"
 )
 
@@ -135,7 +136,7 @@ func awaitKeyChange(
 			}
 		}
 	}
-	if errors.Is(err, client.ErrCompacted) || (errors.Is(err, client.ErrOverloaded) && sleep(ctx, pollEvery)) {
+	if errors.Is(err, client.ErrCompacted) || (errors.Is(err, client.ErrOverloaded) && wait.Sleep(ctx, pollEvery)) {
 		return nil
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 
 	"kv/client"
 	"kv/client/internal/route"
+	"kv/internal/wait"
 )
 
 // Session.Err wraps one of these.
@@ -150,7 +151,7 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 	})
 	defer expiry.Stop()
 	next := renewed.Add(ttl / 3)
-	for sleep(s.ctx, time.Until(next)) {
+	for wait.Sleep(s.ctx, time.Until(next)) {
 		now := time.Now()
 		ctx, cancel := context.WithDeadline(s.ctx, renewed.Add(ttl))
 		newTTL, err := renew(ctx)
@@ -168,18 +169,6 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 		default:
 			next = time.Now().Add(min(250*time.Millisecond, ttl/10))
 		}
-	}
-}
-
-// sleep returns false when ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"kv/cmd/kv/internal/console"
 	"kv/internal/quorum"
+	"kv/internal/wait"
 	"kv/internal/words"
 	"kv/node"
 	"kv/repl/command"
@@ -75,10 +76,8 @@ const addedInterval = 100 * time.Millisecond
 
 func (n *nodeFlags) greetOnceAdded(ctx context.Context, member *node.Node) {
 	for member.AwaitVoter(ctx) != nil { // it fails at once while the node has no cluster
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, addedInterval) {
 			return
-		case <-time.After(addedInterval):
 		}
 	}
 	n.greetMember(member)
@@ -87,10 +86,8 @@ func (n *nodeFlags) greetOnceAdded(ctx context.Context, member *node.Node) {
 
 // tellOfMissingLeader names the voters that a restarted member needs, unless the member soon has a leader.
 func (n *nodeFlags) tellOfMissingLeader(ctx context.Context, member *node.Node) {
-	select {
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, console.Patience) {
 		return
-	case <-time.After(console.Patience):
 	}
 	voters := member.Voters()
 	if len(voters) > 1 && member.Stats().Status.GetHeader().GetLeader().GetName() == "" && refusalOf(member) == nil {

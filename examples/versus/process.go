@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // awaitLimit is the longest that await waits.
@@ -125,9 +127,7 @@ func await(ctx context.Context, all []*process, try func(ctx context.Context) er
 				return err
 			}
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
 			return fmt.Errorf("%w: %w", ctx.Err(), err)
 		}
 	}

@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// Sleep waits for d and reports false if ctx ends first.
+// Sleep waits until d has passed or ctx has ended. It reports false if ctx has ended.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-		return true
 	case <-ctx.Done():
-		return false
 	}
+	return ctx.Err() == nil
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"kv/internal/wait"
 	"kv/node/fsm"
 )
 
@@ -79,9 +80,7 @@ func (c *Compactor) Run(ctx context.Context) {
 				c.cfg.Logger.Debug("cannot compact the history", "revision", revision, "error", err)
 			}
 		}
-		select {
-		case <-time.After(minPause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, minPause) {
 			return
 		}
 		timer.Reset(c.cfg.Limits.Age / slack)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/internal/wait"
 )
 
 const (
@@ -96,7 +98,7 @@ func (a *falseAlarms) ask(ctx context.Context, former *silentLeader) {
 		if same {
 			a.report(former.Name())
 		}
-		if err == nil || !sleep(ctx, a.cfg.HeartbeatTimeout/2) {
+		if err == nil || !wait.Sleep(ctx, a.cfg.HeartbeatTimeout/2) {
 			return
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/internal/dial"
+	"kv/internal/wait"
 	"kv/node/clock"
 	"kv/node/fsm"
 
@@ -202,7 +203,7 @@ func (c *Consensus) lead(ctx context.Context) {
 	peers.Go(func() { c.membership.watchPeers(ctx) })
 	peers.Go(func() { c.handover.run(ctx) })
 	for c.commitMarker(ctx) != nil {
-		if !sleep(ctx, c.cfg.HeartbeatTimeout/4) {
+		if !wait.Sleep(ctx, c.cfg.HeartbeatTimeout/4) {
 			return
 		}
 	}
@@ -234,7 +235,7 @@ func (c *Consensus) commitMarker(ctx context.Context) error {
 			c.library.reportStuck(i, "a leadership transfer does not end")
 			return err
 		}
-		if !sleep(ctx, c.cfg.HeartbeatTimeout/4) {
+		if !wait.Sleep(ctx, c.cfg.HeartbeatTimeout/4) {
 			return err
 		}
 	}
@@ -275,7 +276,7 @@ func (c *Consensus) Close() {
 // watchDisk fails the member when an fsync does not end.
 func (c *Consensus) watchDisk(ctx context.Context) {
 	type condition struct{ failed, slow bool }
-	for reported := (condition{}); sleep(ctx, clock.UntilBeat(c.cfg.HeartbeatTimeout/2)); {
+	for reported := (condition{}); wait.Sleep(ctx, clock.UntilBeat(c.cfg.HeartbeatTimeout/2)); {
 		isSlow := max(c.cfg.Stores.SlowSync(), c.cfg.Stores.Stalled()) >= speed.SyncLimit
 		if now := (condition{c.library.diskError() != nil, isSlow}); now != reported {
 			reported = now

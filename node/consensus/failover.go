@@ -11,6 +11,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/internal/quorum"
+	"kv/internal/wait"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -51,7 +52,7 @@ func (f *failover) run(ctx context.Context, alarms *falseAlarms) {
 		f.campaign(ctx, kvv1.Event_CAUSE_ONLY_VOTER, "")
 	}
 	var lostSince time.Time
-	for sleep(ctx, f.untilCheck()) {
+	for wait.Sleep(ctx, f.untilCheck()) {
 		alarms.look()
 		leader, cause := f.lostLeader(ctx)
 		if cause == kvv1.Event_CAUSE_UNSPECIFIED {

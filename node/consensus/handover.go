@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -43,7 +44,7 @@ type succession struct {
 func (h *handover) run(ctx context.Context) {
 	term := h.info.Term()
 	var races []race
-	for sleep(ctx, h.untilSample()) {
+	for wait.Sleep(ctx, h.untilSample()) {
 		r, slow := h.sample(term)
 		if !slow {
 			continue
@@ -226,7 +227,7 @@ func (h *handover) awaitElection(term uint64, s Server) bool {
 	// The wait outlasts the leadership: a library that has stepped down still has to store the term and its vote.
 	ctx, cancel := context.WithTimeout(h.library.tasks.ctx, 2*h.cfg.ElectionTimeout)
 	defer cancel()
-	for sleep(ctx, checkEvery) {
+	for wait.Sleep(ctx, checkEvery) {
 		resp, err := h.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), term)
 		if err == nil && resp.GetTerm() > term && resp.GetHasLeader() {
 			return resp.GetTerm() == term+1 && resp.GetSilenceNs() == 0 // a follower reports some silence

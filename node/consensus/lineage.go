@@ -173,7 +173,7 @@ func (k *lineageKeeper) run(ctx context.Context) {
 			if syncDue == nil {
 				syncDue = time.After(syncAfter)
 			}
-			sleep(ctx, noteEvery)
+			wait.Sleep(ctx, noteEvery)
 		case <-syncDue:
 			syncDue = nil
 			k.sync()

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/internal/quorum"
+	"kv/internal/wait"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -116,7 +117,7 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 func (m *membership) watchPeers(ctx context.Context) {
 	defer m.lags.forget()
 	usual, lagging := m.cfg.HeartbeatTimeout/4, laggards{}
-	for h, every := newPeerHealth(), usual; sleep(ctx, clock.UntilBeat(every)); {
+	for h, every := newPeerHealth(), usual; wait.Sleep(ctx, clock.UntilBeat(every)); {
 		every = usual
 		if !m.info.IsLeader() { // ctx ends only when the library has stored the next term, which a slow disk delays
 			continue

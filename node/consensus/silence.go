@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	"kv/node/clock"
 )
 
@@ -21,7 +22,7 @@ type wakefulness struct {
 }
 
 func (w *wakefulness) run(ctx context.Context) {
-	for w.look(true); sleep(ctx, clock.UntilBeat(w.cfg.HeartbeatTimeout/4)); {
+	for w.look(true); wait.Sleep(ctx, clock.UntilBeat(w.cfg.HeartbeatTimeout/4)); {
 		w.look(true)
 	}
 }

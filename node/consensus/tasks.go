@@ -3,7 +3,6 @@ package consensus
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // tasks are the goroutines that Close waits for.
@@ -37,18 +36,6 @@ func (t *tasks) end() {
 }
 
 func (t *tasks) wait() { t.wg.Wait() }
-
-// sleep waits for d and reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
 
 // signal counts changes and wakes the goroutines that wait for the next one.
 type signal struct {

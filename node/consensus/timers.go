@@ -70,7 +70,7 @@ func (t *timers) pause(ctx context.Context) {
 		if !paused {
 			next = min(next, timeout-time.Since(resumed))
 		}
-		if t.adjust(paused, resumed, timeout) || !sleep(ctx, next) {
+		if t.adjust(paused, resumed, timeout) || !wait.Sleep(ctx, next) {
 			return
 		}
 	}
@@ -183,11 +183,11 @@ func (t *timers) expireCandidate(ctx context.Context) error {
 	short := t.cfg.ElectionTimeout
 	t.set(t.cfg.HeartbeatTimeout, short)
 	defer t.set(never, never)
-	if !sleep(ctx, short/2) {
+	if !wait.Sleep(ctx, short/2) {
 		return ctx.Err()
 	}
 	t.set(never, never)
-	if !sleep(ctx, 2*short-short/2) {
+	if !wait.Sleep(ctx, 2*short-short/2) {
 		return ctx.Err()
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/internal/quorum"
+	"kv/internal/wait"
 	"kv/proto/kverr"
 )
 
@@ -30,7 +31,7 @@ func (m *membership) Promote(id string) error {
 		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", Name(id))
 	}
 	for m.Follower(id).Match < m.library.applier.committed().index { // another learner may just have been promoted
-		if !sleep(ctx, m.cfg.ElectionTimeout/500) {
+		if !wait.Sleep(ctx, m.cfg.ElectionTimeout/500) {
 			return kverr.ErrNodeUnreachable.Withf("member %q lacks the configuration", Name(id))
 		}
 	}
@@ -55,7 +56,7 @@ func (m *membership) reach(ctx context.Context, s Server) bool {
 		if _, err := m.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), m.info.Term()); err == nil {
 			return true
 		}
-		if !sleep(ctx, m.cfg.ElectionTimeout/50) {
+		if !wait.Sleep(ctx, m.cfg.ElectionTimeout/50) {
 			return false
 		}
 	}
@@ -94,7 +95,7 @@ func (m *membership) storing(ctx context.Context, servers []Server, needed int) 
 	propose := sync.OnceFunc(func() {
 		m.tasks.spawn(func(context.Context) { proposed.Store(new(m.library.propose(nil).Error())) })
 	})
-	for sleep(ctx, m.cfg.ElectionTimeout/500) {
+	for wait.Sleep(ctx, m.cfg.ElectionTimeout/500) {
 		count, durable := 0, m.cfg.Stores.Log.DurableIndex(m.library.raft().LastIndex())
 		for _, s := range servers {
 			if s.ID == m.cfg.ID && durable >= next || m.Follower(s.ID).Match >= next {

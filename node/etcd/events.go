@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/wait"
 	"kv/node/bounds"
 	"kv/node/connlimit"
 	"kv/node/fsm"
@@ -118,7 +119,7 @@ func (s *watchStream) awaitMemory(bytes int) (release func(), _ error) {
 		if release, err := connlimit.Reserve(ctx, bytes); err == nil {
 			return release, nil
 		}
-		if !sleep(ctx, 100*time.Millisecond) {
+		if !wait.Sleep(ctx, 100*time.Millisecond) {
 			return nil, ctx.Err()
 		}
 	}

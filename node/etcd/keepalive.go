@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"kv/internal/wait"
 	"kv/node/connlimit"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -123,7 +124,7 @@ func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveRespon
 		switch {
 		case id == 0 || errors.Is(err, kverr.ErrLeaseNotFound):
 			return &pb.LeaseKeepAliveResponse{Header: a.currentHeader(), ID: id}, nil
-		case !errors.Is(err, kverr.ErrOverloaded) || !sleep(ctx, overloadPause):
+		case !errors.Is(err, kverr.ErrOverloaded) || !wait.Sleep(ctx, overloadPause):
 			return &pb.LeaseKeepAliveResponse{Header: a.header(resp.GetHeader()), ID: id, TTL: seconds(resp.GetTtlMs())}, err
 		}
 	}

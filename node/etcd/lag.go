@@ -3,6 +3,8 @@ package etcd
 import (
 	"context"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // A member of kv can be further behind its leader than etcd's clients expect. The functions of this file hide that.
@@ -48,19 +50,9 @@ func (a *api) awaitOwnWrites(ctx context.Context) {
 	index := a.written.Load()
 	for began := time.Now(); time.Since(began) <= a.ElectionTimeout; {
 		applied, _ := m.Machine.Applied()
-		if applied >= index || !sleep(ctx, time.Millisecond) {
+		if applied >= index || !wait.Sleep(ctx, time.Millisecond) {
 			return
 		}
 	}
 	a.written.CompareAndSwap(index, 0) // later reads do not wait for it again
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"kv/internal/wait"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -187,7 +188,7 @@ func (a *api) follow(ctx context.Context, req *kvv1.WatchRequest, see func(*kvv1
 		return nil
 	case err != nil && !temporary(err):
 		return err
-	case !sleep(ctx, 50*time.Millisecond):
+	case !wait.Sleep(ctx, 50*time.Millisecond):
 		return context.Cause(ctx)
 	}
 	return nil

@@ -30,6 +30,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"kv/internal/wait"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -106,9 +107,7 @@ func (l *Lessor) Run(ctx context.Context) {
 		if l.writeCheckpoints(ctx) {
 			pause = minPause
 		}
-		select {
-		case <-time.After(minPause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, minPause) {
 			return
 		}
 		select {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/wait"
 	"kv/node/clock"
 )
 
@@ -144,9 +145,7 @@ func (r *Replicator) awaitReturn(ctx context.Context, f *follower, resend func()
 			resent = time.Now()
 			resend()
 		}
-		select {
-		case <-time.After(r.cfg.HeartbeatTimeout / 20):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, r.cfg.HeartbeatTimeout/20) {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"kv/client"
 	"kv/internal/dial"
+	"kv/internal/wait"
 )
 
 // This file is about the members that the leader has not reached only because it has had no time yet. To call them cut
@@ -75,7 +76,7 @@ func (f Facts) ExpectsContact() bool {
 // Settle calls askAgain while the facts are undecided, but for no longer than a leader needs to decide.
 func Settle(ctx context.Context, isUndecided func() bool, askAgain func()) {
 	began := time.Now()
-	for isUndecided() && time.Since(began) < verdictWait && pause(ctx, verdictPoll) {
+	for isUndecided() && time.Since(began) < verdictWait && wait.Sleep(ctx, verdictPoll) {
 		askAgain()
 	}
 }

@@ -103,13 +103,3 @@ func (l *Lookout) look(ctx context.Context, s *survey) (Condition, error) {
 	}
 	return c, nil
 }
-
-// pause waits, and reports false if ctx has ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
@@ -199,9 +200,7 @@ func (m *Motion) watch(ctx context.Context, cluster *playground.Cluster, w *faul
 // play takes a step at each pace, until ctx ends.
 func (m *Motion) play(ctx context.Context, cluster *playground.Cluster, pace time.Duration) {
 	for {
-		select {
-		case <-time.After(pace):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pace) {
 			return
 		}
 		// If a step fails, as when a command has just delivered its message, the next step chooses again.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/internal/wait"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/lab"
@@ -46,7 +47,7 @@ func (l *loop) begin(effect judge.Effect) {
 		_, _ = r.env.Playground.Release() // it fails only for an unknown node
 		learner.notify(e.Notice)
 	case judge.Wake:
-		l.background(func() judge.Event { sleep(r.ctx, e.After); return judge.TimePassed{} })
+		l.background(func() judge.Event { wait.Sleep(r.ctx, e.After); return judge.TimePassed{} })
 	case judge.Look:
 		ctx, cancel := context.WithCancel(unseen(r.ctx, r.env))
 		l.stopLooking = cancel
@@ -74,7 +75,7 @@ func (c *call) notify(text string) {
 }
 
 func (r *run) look(ctx context.Context, e judge.Look) judge.Looked {
-	sleep(ctx, e.Delay)
+	wait.Sleep(ctx, e.Delay)
 	holds := func(cond lessonfile.Condition) bool { return r.holds(ctx, cond, e.Since) && ctx.Err() == nil }
 	met := !slices.ContainsFunc(e.Goals, func(cond lessonfile.Condition) bool { return !holds(cond) })
 	if i := slices.IndexFunc(e.Rules, holds); i >= 0 {
@@ -139,7 +140,7 @@ func perform(ctx context.Context, env *command.Env, e judge.Perform) error {
 		ctx, cancel = context.WithTimeout(ctx, slowWait)
 		defer cancel()
 	}
-	for end := time.Now().Add(in.Within); ctx.Err() == nil; sleep(ctx, time.Second) {
+	for end := time.Now().Add(in.Within); ctx.Err() == nil; wait.Sleep(ctx, time.Second) {
 		echo := color.New(color.Bold).Sprint("> " + in.Command)
 		_ = env.Print(print.Paragraphs(echo)) // the answer meets the same error
 		failed := env.Run(ctx, in.Command) != print.ExitOK
@@ -183,13 +184,4 @@ func failure(in lessonfile.Instruction, err error) string {
 		return "kv has waited in vain " + in.Awaited()
 	}
 	return lessonfile.Code(in.Command) + " has failed: " + print.Describe(err).Error
-}
-
-// sleep waits for d, and returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

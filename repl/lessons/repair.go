@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/internal/words"
 	"kv/node/playground"
 	"kv/repl/command"
@@ -53,7 +54,7 @@ func repair(ctx context.Context, env *command.Env, size int) error {
 		if err := unrepairable(env.Playground); err != nil {
 			return err
 		}
-		if !sleep(ctx, repairPause) {
+		if !wait.Sleep(ctx, repairPause) {
 			return fmt.Errorf("repair the playground: %w", err)
 		}
 	}

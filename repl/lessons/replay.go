@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"kv/internal/wait"
 	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl/command"
@@ -65,7 +66,7 @@ func playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, isFresh 
 	}
 	l = l.bind(env, l.Constants(env.Value))
 	for i, s := range l.Steps[:at] {
-		sleep(ctx, time.Millisecond) // in virtual time, `check` would otherwise take two steps for concurrent
+		wait.Sleep(ctx, time.Millisecond) // in virtual time, `check` would otherwise take two steps for concurrent
 		if err := playAll(ctx, env, s.Script, true); err != nil {
 			return nil, fmt.Errorf("play step %d of the lesson: %w", i+1, err)
 		}
@@ -132,7 +133,7 @@ func writeInVain(ctx context.Context, env *command.Env, in lessonfile.Instructio
 			isStuck = (isPaused(env) && lastIndex(p, node) > before) || lacksMajority(p)
 		}
 	}
-	sleep(ctx, settleTime)
+	wait.Sleep(ctx, settleTime)
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		return err

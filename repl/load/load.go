@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/repl/check"
 )
 
@@ -246,11 +247,11 @@ func (l *Load) run() {
 	for client := range l.cfg.Clients {
 		all.Go(func() { l.client(client) })
 	}
-	measured := pause(l.ctx, l.begin)
+	measured := wait.Sleep(l.ctx, l.begin)
 	if measured {
 		call(l.cfg.AtStart)
 	}
-	pause(l.ctx, l.end-time.Since(l.start))
+	wait.Sleep(l.ctx, l.end-time.Since(l.start))
 	l.ended = min(time.Since(l.start), l.end)
 	all.Wait()
 	if measured {
@@ -261,18 +262,6 @@ func (l *Load) run() {
 func call(f func()) {
 	if f != nil {
 		f()
-	}
-}
-
-// pause waits for d, and returns false if ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }
 
@@ -288,14 +277,14 @@ func (l *Load) client(number int) {
 		if l.schedule != nil {
 			now := due
 			var ok bool
-			if due, ok = l.schedule.take(now); !ok || due > now && !pause(l.ctx, due-now) {
+			if due, ok = l.schedule.take(now); !ok || due > now && !wait.Sleep(l.ctx, due-now) {
 				return
 			}
 		} else if due >= l.end {
 			return
 		}
 		if !l.perform(ctx, g.next(), due) && l.schedule == nil {
-			pause(l.ctx, errorPause)
+			wait.Sleep(l.ctx, errorPause)
 		}
 	}
 }

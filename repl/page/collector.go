@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/node/playground"
 	"kv/repl/command"
 	"kv/repl/lab"
@@ -130,10 +131,7 @@ func (c *collector) every(ctx context.Context, pause time.Duration, do func(cont
 		if c.statusOnly.Load() {
 			pause = statusEvery
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, pause)
 	}
 }
 

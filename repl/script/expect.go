@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/wait"
 	"kv/proto/kverr"
 	"kv/repl/command"
 
@@ -101,10 +102,7 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *Expectation) e
 		if waited >= e.Within {
 			return unmet(e, member, found, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(max(waited/10, leastPause), mostPause)):
-		}
+		wait.Sleep(ctx, min(max(waited/10, leastPause), mostPause))
 	}
 }
 

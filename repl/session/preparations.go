@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // Preparations counts how often lessons have replaced, repaired or prepared the cluster. What the nodes go through
@@ -35,10 +37,8 @@ func (p *Preparations) Wait(ctx context.Context) error {
 		if _, ongoing := p.Count(); !ongoing {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return ctx.Err()
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

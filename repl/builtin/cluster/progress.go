@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/repl/command"
 	"kv/repl/condition"
 )
@@ -39,9 +40,7 @@ func (v *view) awaitProgress(ctx context.Context, members func(context.Context) 
 		if !undecided {
 			return
 		}
-		select {
-		case <-time.After(progressPoll):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, progressPoll) {
 			return
 		}
 		switch now, err := members(ctx); {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/wait"
 	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/fault"
@@ -62,7 +63,7 @@ func showWait(ctx context.Context, p *playground.Cluster, name string) {
 	for ctx.Err() == nil {
 		shown := waitForHeal(p, name)
 		end := waiting.For(ctx, shown)
-		for sleep(ctx, time.Second) && waitForHeal(p, name) == shown {
+		for wait.Sleep(ctx, time.Second) && waitForHeal(p, name) == shown {
 		}
 		end()
 	}
@@ -73,7 +74,7 @@ const remarkAfter = 5 * time.Second
 
 // remarkOnWait tells a script, which has no waiting line, once what keeps a new node out and how to end that.
 func remarkOnWait(ctx context.Context, env *command.Env, name string) {
-	for pause := remarkAfter; sleep(ctx, pause); pause = time.Second {
+	for pause := remarkAfter; wait.Sleep(ctx, pause); pause = time.Second {
 		if forHeal := waitForHeal(env.Playground, name); forHeal != "" {
 			env.Warn("`add` is waiting " + forHeal + ".")
 			return
@@ -105,14 +106,4 @@ func waitForHeal(p *playground.Cluster, name string) string {
 		return ""
 	}
 	return "for `heal`, because the new node is kept from the leader by " + words.List(faults)
-}
-
-// sleep waits, and reports false if ctx has ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

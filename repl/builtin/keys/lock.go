@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/internal/wait"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -128,10 +129,8 @@ func (h *holder) awaitLoss(c *client.Client) error {
 		if replaced || err == errLockKeyDeleted {
 			return err
 		}
-		select {
-		case <-h.held.Done():
+		if !wait.Sleep(h.held, 100*time.Millisecond) {
 			return nil
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/internal/wait"
 	"kv/repl/command"
 	"kv/repl/syntax"
 )
@@ -80,10 +81,8 @@ func (w waiter) showProgress(ctx context.Context) (stop func()) {
 	var showing sync.WaitGroup
 	showing.Go(func() {
 		for pause := firstReminder; ; pause *= 2 {
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, pause) {
 				return
-			case <-time.After(pause):
 			}
 			if text := w.waitingText(ctx); ctx.Err() == nil {
 				w.env.Progress(text)

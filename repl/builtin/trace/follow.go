@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 	"kv/repl/waiting"
@@ -125,10 +126,7 @@ func followMember(ctx context.Context, c *client.Client, member string, since ti
 	r := client.EventsRequest{Follow: true, Within: since}
 	for ctx.Err() == nil {
 		followOnce(ctx, c, member, &r, clocks, to)
-		select {
-		case <-ctx.Done():
-		case <-time.After(askAgain):
-		}
+		wait.Sleep(ctx, askAgain)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -83,10 +84,7 @@ func (s *Story) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		members, err := s.client.Members(ctx)
 		if err != nil {
-			select {
-			case <-ctx.Done():
-			case <-time.After(askAgain):
-			}
+			wait.Sleep(ctx, askAgain)
 			continue
 		}
 		plainElections := followsPaper(ctx, s.client, members.ClusterName)

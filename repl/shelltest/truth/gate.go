@@ -5,11 +5,11 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"google.golang.org/grpc"
 
 	"kv/internal/dial"
+	"kv/internal/wait"
 )
 
 // gate is the network of the shell. As with dropped packets, the data of a shut address arrives when it opens again.
@@ -33,10 +33,7 @@ func (g *gate) await(ctx context.Context, address string) error {
 		if shut == nil || !slices.Contains(*shut, address) {
 			break
 		}
-		select {
-		case <-time.After(tick):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, tick)
 	}
 	return ctx.Err()
 }

@@ -46,7 +46,7 @@ func newSeries(t *testing.T) *truth.Series {
 	return &truth.Series{Shell: truth.Shell{NewSession: newSession, OpenPrompt: openPrompt}, Transcripts: *transcripts}
 }
 
-// TestTruth plays random plans; see internal/shelltest/truth/DESIGN.md.
+// TestTruth plays random plans; see shelltest/truth/DESIGN.md.
 func TestTruth(t *testing.T) {
 	if *truthRuns == 0 {
 		t.Skip("`make truth` runs it")

@@ -18,16 +18,12 @@ import (
 // layers has the top-level folders, each with the others that it may import.
 var layers = map[string][]string{
 	"proto":    {},
-	"client":   {"proto"},
-	"node":     {"proto"},
-	"repl":     {"proto", "client", "node"},
-	"cmd":      {"proto", "client", "node", "repl"},
+	"internal": {"proto"},
+	"client":   {"proto", "internal"},
+	"node":     {"proto", "internal"},
+	"repl":     {"proto", "internal", "client", "node"},
+	"cmd":      {"proto", "internal", "client", "node", "repl"},
 	"examples": {"client", "node"},
-}
-
-// exceptions are the imports that go against the layers.
-var exceptions = map[string]string{
-	"kv/client/etcdtest": "kv/client", // it serves tests of the client and the shell
 }
 
 // These packages start nodes for the tests of the shell.
@@ -40,13 +36,13 @@ var restrictions = []struct {
 	reason    string
 }{
 	{"github.com/hashicorp/raft", []string{
-		"kv/node/consensus", "kv/node/replication", "kv/node/transport", "kv/node/storage", "kv/node/fsm/...", "kv/node/diag",
-		"kv/node/playground",
+		"kv/node/consensus", "kv/node/replication", "kv/node/transport", "kv/node/storage", "kv/node/fsm/...",
+		"kv/node/diag", "kv/node/playground",
 	}, "only these packages have to know the library's traps"},
 	{"google.golang.org/grpc/...",
-		[]string{"kv/proto/...", "kv/client/...", "kv/node/...", "kv/repl/load", transcripts, truth},
+		[]string{"kv/proto/...", "kv/internal/...", "kv/client/...", "kv/node/...", "kv/repl/load", transcripts, truth},
 		"the shell reaches a cluster through the client"},
-	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/shelltest/transcript"},
+	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", transcripts},
 		"etcd's API is translated at the edge"},
 	{"github.com/prometheus/...", []string{"kv/node/metrics"}, "a program that embeds a node need not link Prometheus"},
 	{"github.com/chzyer/readline", []string{"kv/repl/line"}, "the terminal is an argument"},
@@ -54,16 +50,16 @@ var restrictions = []struct {
 	{"github.com/chromedp/...", []string{"kv/repl/shelltest/browse"}, "a browser is for tests"},
 	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, "kv/cmd/..."},
 		"the parts of a member do not know the whole"},
-	{"kv/node/consensus", []string{"kv/node", "kv/node/internal/...", "kv/node/server", "kv/node/diag"},
+	{"kv/node/consensus", []string{"kv/node", "kv/node/admin", "kv/node/members/...", "kv/node/server", "kv/node/diag"},
 		"other parts get what they need of Raft as an argument"},
 	{"kv/node/storage/nosync", []string{"kv/node/storage", "kv/node/nodetest/testsched"},
 		"only a test may turn syncs off"},
-	{"kv/node/internal/nodetest/...", []string{"kv/node/storage", "kv/node/nodetest/testsched"}, "it is support for tests"},
-	{"kv/repl/internal/shelltest/...", []string{"kv/repl/internal/shelltest/..."}, "it is support for tests"},
 	{"kv/node/nodetest/testsched", []string{transcripts, truth},
 		"the clusters of other programs, also those of kvtest, sync and run in real time"},
-	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
-	{"kv/node/playground/...", []string{"kv/node/playground/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
+	{"kv/node/server", []string{"kv/node", "kv/node/admin", "kv/node/members/...", "kv/node/etcd"},
+		"the gate calls the parts, not the reverse"},
+	{"kv/node/playground/...",
+		[]string{"kv/node/playground/...", "kv/node/nodetest/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
 		"faults are injected from outside a node"},
 	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."},
 		"commands do not know the shell that lists them"},
@@ -72,22 +68,13 @@ var restrictions = []struct {
 
 // pure has the packages that must stay small, each with all that it may import of the project.
 var pure = map[string][]string{
-	"kv/node/fsm": {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
-	"kv/node/replication": {
-		"kv/node/clock", "kv/internal/wait", "kv/node/speed", "kv/node/speed",
-		"kv/proto/kv/v1", "kv/proto/kverr",
-	},
-	"kv/repl/line": {"kv/proto/...", "kv/repl/job"},
+	"kv/node/fsm":         {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
+	"kv/node/replication": {"kv/node/clock", "kv/node/speed", "kv/internal/wait", "kv/proto/kv/v1", "kv/proto/kverr"},
+	"kv/repl/line":        {"kv/internal/...", "kv/repl/job"},
 	"kv/repl/lessons/judge": {
 		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/lessons/lessonfile", "kv/repl/print",
 	},
-	"kv/repl/syntax": {},
-}
-
-// basicTopics are the internal folders on which the others build. They import no other internal folder.
-var basicTopics = []string{
-	"kv/node/internal/timing/...",
-	"kv/repl/internal/data/...", "kv/repl/internal/session/...", "kv/repl/internal/system/...",
+	"kv/repl/syntax": {"kv/internal/words"},
 }
 
 type goPackage struct {
@@ -118,6 +105,13 @@ func packages(t *testing.T) []goPackage {
 	return all
 }
 
+// programPackage returns the package of the program kv.
+func programPackage(t *testing.T) goPackage {
+	t.Helper()
+	all := packages(t)
+	return all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
+}
+
 func TestLayout(t *testing.T) {
 	t.Parallel()
 	for _, p := range packages(t) {
@@ -129,42 +123,43 @@ func TestLayout(t *testing.T) {
 	}
 }
 
-// topics has the entries of the two large internal folders. Each list must stay short enough to be read at a glance.
-var topics = map[string][]string{
-	"kv/node/internal/": {
-		"members", "memnet", "nodetest", "prefill", "replication", "service", "timing",
-		"lineage", "secret", // exported names have their types, so `make compat` forbids a move
-	},
-	"kv/repl/internal/": {"course", "data", "lang", "session", "shelltest", "system", "trouble"},
-}
-
-func TestInternalPackagesStandInTopics(t *testing.T) {
+func TestFoldersAreNamedForSubjects(t *testing.T) {
 	t.Parallel()
-	const mostTopics = 12
-	for folder, names := range topics {
-		if len(names) > mostTopics {
-			t.Errorf("%s has %d entries, but may have only %d", folder, len(names), mostTopics)
-		}
-		for _, p := range packages(t) {
-			below, isInside := strings.CutPrefix(p.ImportPath, folder)
-			topic, _, _ := strings.Cut(below, "/")
-			if isInside && !slices.Contains(names, topic) {
-				t.Errorf("%s belongs in one of the folders %v", p.ImportPath, names)
-			}
+	for _, p := range packages(t) {
+		if within(p.ImportPath, "kv/node/internal/...", "kv/repl/internal/...") {
+			t.Errorf("%s belongs in the folder of its subject; see docs/architecture.md", p.ImportPath)
 		}
 	}
 }
 
-func TestInternalTestSupportIsKnownByItsPath(t *testing.T) {
+func TestProtoHoldsOnlyTheAPI(t *testing.T) {
 	t.Parallel()
-	all := packages(t)
-	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
-	product := append(program.Deps, "kv/node/playground/memnet") // the playground in a browser tab runs on memnet
-	for _, p := range all {
-		isInternal := within(p.ImportPath, "kv/node/internal/...", "kv/repl/internal/...")
-		isSupport := within(p.ImportPath, "kv/node/internal/nodetest/...", "kv/repl/internal/shelltest/...")
-		if isInternal && !isSupport && !slices.Contains(product, p.ImportPath) {
+	api := []string{"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/fault", "kv/proto/wire"}
+	for _, p := range packages(t) {
+		if within(p.ImportPath, "kv/proto/...") && !slices.Contains(api, p.ImportPath) {
+			t.Errorf("%s is no part of the API; what the client and the node share belongs in internal", p.ImportPath)
+		}
+	}
+}
+
+// isTestSupport reports whether a package lies in a folder whose name ends in "test".
+func isTestSupport(path string) bool {
+	return strings.HasPrefix(path, "kv/") && strings.Contains(path+"/", "test/")
+}
+
+func TestSupportForTestsIsKnownByItsPath(t *testing.T) {
+	t.Parallel()
+	const memnet = "kv/node/playground/memnet" // the playground in a browser tab runs on it
+	linked := programPackage(t).Deps
+	for _, p := range packages(t) {
+		isPart := within(p.ImportPath, "kv/node/...", "kv/repl/...", "kv/internal/...") && p.ImportPath != memnet
+		if isPart && !isTestSupport(p.ImportPath) && !slices.Contains(linked, p.ImportPath) {
 			t.Errorf("the program does not import %s; support for tests belongs in nodetest or shelltest", p.ImportPath)
+		}
+	}
+	for _, path := range linked {
+		if isTestSupport(path) || path == memnet || path == "testing/synctest" {
+			t.Errorf("the program imports %s", path)
 		}
 	}
 }
@@ -176,16 +171,14 @@ func forbidden(importer, path string) string {
 			return r.reason
 		}
 	}
-	if !strings.HasPrefix(path, "kv/") || exceptions[importer] == path {
+	if !strings.HasPrefix(path, "kv/") {
 		return ""
+	}
+	if isTestSupport(path) && !isTestSupport(importer) {
+		return "it is support for tests"
 	}
 	if may, listed := pure[importer]; listed && !within(path, may...) {
 		return "it must stay small"
-	}
-	for _, topic := range basicTopics {
-		if within(importer, topic) && strings.Contains(path, "/internal/") && !within(path, topic) {
-			return "the other internal folders build on this one"
-		}
 	}
 	if from, to := layerOf(importer), layerOf(path); from != to && !slices.Contains(layers[from], to) {
 		return "it is not in a layer below"
@@ -210,10 +203,10 @@ func within(path string, patterns ...string) bool {
 // the client only, so that an environment without a Host is safe.
 func TestCommandsUseTheHost(t *testing.T) {
 	t.Parallel()
-	commands := []string{"kv/repl/builtin/keys", "kv/repl/builtin/users", "kv/repl/builtin/cluster", "kv/repl/builtin/trace", "kv/repl/builtin/faults", "kv/repl/builtin/chaos", "kv/repl/lessons"}
 	for _, p := range packages(t) {
 		for _, path := range p.Imports {
-			if slices.Contains(commands, p.ImportPath) && slices.Contains([]string{"os", "os/exec", "net", "net/http"}, path) {
+			hasCommands := within(p.ImportPath, "kv/repl/builtin/...", "kv/repl/lessons")
+			if hasCommands && slices.Contains([]string{"os", "os/exec", "net", "net/http"}, path) {
 				t.Errorf("%s may not import %s", p.ImportPath, path)
 			}
 		}
@@ -248,7 +241,7 @@ var ownSockets = map[string][]string{
 func TestSocketsComeFromDial(t *testing.T) {
 	t.Parallel()
 	for _, p := range packages(t) {
-		if !within(p.ImportPath, "kv/node/...", "kv/client/...", "kv/proto/...") {
+		if !within(p.ImportPath, "kv/node/...", "kv/client/...", "kv/internal/...", "kv/proto/...") {
 			continue
 		}
 		for _, name := range slices.Concat(p.GoFiles, p.IgnoredGoFiles) {
@@ -269,23 +262,11 @@ func TestSocketsComeFromDial(t *testing.T) {
 	}
 }
 
-func TestProgramHasNoTestCode(t *testing.T) {
-	t.Parallel()
-	all := packages(t)
-	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
-	for _, path := range []string{"kv/node/playground/memnet", "kv/node/nodetest/testsched", "testing/synctest"} {
-		if slices.Contains(program.Deps, path) {
-			t.Errorf("the program imports %s", path)
-		}
-	}
-}
-
 func TestProgramFolderHoldsOnlyTheProgram(t *testing.T) {
 	t.Parallel()
-	all := packages(t)
-	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
-	for _, p := range all {
-		if strings.HasPrefix(p.ImportPath, "kv/cmd/kv/") && !slices.Contains(program.Deps, p.ImportPath) {
+	linked := programPackage(t).Deps
+	for _, p := range packages(t) {
+		if strings.HasPrefix(p.ImportPath, "kv/cmd/kv/") && !slices.Contains(linked, p.ImportPath) {
 			t.Errorf("the program does not import %s; a tool belongs in cmd/internal", p.ImportPath)
 		}
 	}

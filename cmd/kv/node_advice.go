@@ -20,7 +20,7 @@ import (
 	"kv/repl/print"
 )
 
-// This file connects `kv node` to package slip, which says what to type after a mistake.
+// This file connects `kv node` to package startadvice, which says what to type after a mistake.
 
 // argumentsKey is the key of a context's value that has the arguments of kv.
 type argumentsKey struct{}

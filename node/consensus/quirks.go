@@ -9,7 +9,7 @@ import (
 	"kv/node/replication"
 )
 
-// This file works around bugs and gaps of the library, as of v1.8.0. ../internal/replication/DESIGN.md lists them with
+// This file works around bugs and gaps of the library, as of v1.8.0. ../replication/DESIGN.md lists them with
 // those that are avoided elsewhere, and their tests.
 
 // answered makes a future fail with ErrRaftShutdown when shut is closed, if it has no answer

@@ -14,7 +14,7 @@ func TestTableOfWorkarounds(t *testing.T) {
 	t.Parallel()
 	files, tests := make(map[string]bool), make(map[string]bool)
 	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)|^\t\{"(\w+)", \d`)
-	root := os.DirFS("../../..")
+	root := os.DirFS("../..")
 	err := fs.WalkDir(root, ".", func(name string, _ fs.DirEntry, err error) error {
 		files[path.Join(path.Base(path.Dir(name)), path.Base(name))] = true
 		if err != nil || !strings.HasSuffix(name, "_test.go") {

@@ -50,14 +50,19 @@ func TestArchitectureMapsEachFolder(t *testing.T) {
 	root := os.DirFS(repository)
 	page, err := fs.ReadFile(root, "docs/architecture.md")
 	must(t, err)
-	for _, parent := range []string{"node", "node/internal", "repl", "repl/internal"} {
+	drawn := foldersInTree(string(page))
+	for _, folder := range drawn {
+		if _, err := fs.Stat(root, folder); err != nil {
+			t.Errorf("the tree in docs/architecture.md: %v", err)
+		}
+	}
+	for _, parent := range []string{"client", "cmd/kv/internal", "internal", "node", "repl", "repl/builtin"} {
 		entries, err := fs.ReadDir(root, parent)
 		must(t, err)
 		for _, entry := range entries {
-			isPart := entry.IsDir() && entry.Name() != "internal" && entry.Name() != "testdata"
-			folder := path.Join(parent, entry.Name())
-			if isPart && !strings.Contains(string(page), "`"+folder+"`") {
-				t.Errorf("docs/architecture.md does not name %s", folder)
+			isPart := entry.IsDir() && entry.Name() != "testdata"
+			if folder := path.Join(parent, entry.Name()); isPart && !slices.Contains(drawn, folder) {
+				t.Errorf("the tree in docs/architecture.md lacks %s", folder)
 			}
 		}
 	}
@@ -66,4 +71,14 @@ func TestArchitectureMapsEachFolder(t *testing.T) {
 			t.Errorf("docs/architecture.md: %v", err)
 		}
 	}
+}
+
+// foldersInTree returns the path of each line of a page that begins with a folder. Two spaces indent a subfolder.
+func foldersInTree(page string) (folders []string) {
+	var parents []string
+	for _, match := range regexp.MustCompile(`(?m)^((?:  )*)([a-z0-9/]+)/(?: |$)`).FindAllStringSubmatch(page, -1) {
+		parents = append(parents[:len(match[1])/2], match[2])
+		folders = append(folders, path.Join(parents...))
+	}
+	return folders
 }

@@ -1,4 +1,4 @@
-// Package join asks a cluster to add a node that has none. Package membership answers at the leader. For a node that
+// Package join asks a cluster to add a node that has none. Package members answers at the leader. For a node that
 // has a cluster, Target checks that the addresses lead to that cluster.
 package join
 

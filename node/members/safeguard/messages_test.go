@@ -24,7 +24,7 @@ func openDir(t *testing.T, path string) *storage.Dir {
 
 // An operator searches the manual for the words of a message.
 func TestManualQuotesTheMessages(t *testing.T) {
-	data, err := os.ReadFile("../../../../docs/operate/recovery.md")
+	data, err := os.ReadFile("../../../docs/operate/recovery.md")
 	if err != nil {
 		t.Fatal(err)
 	}

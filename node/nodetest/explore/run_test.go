@@ -73,7 +73,7 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 		t.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	// A wait for a sync.Mutex whose holder sleeps stops virtual time for good; see package lock.
+	// A wait for a sync.Mutex whose holder sleeps stops virtual time for good; see wait.Mutex.
 	defer time.AfterFunc(5*time.Minute, func() { panic("this run hangs: " + repeat) }).Stop()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

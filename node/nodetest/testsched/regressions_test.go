@@ -10,7 +10,7 @@ import (
 
 // The regressions of safety are the explorer's cases, and the tests of the workarounds for the Raft library.
 func TestRegressionsOfSafetyAlwaysRun(t *testing.T) {
-	project := os.DirFS("../..")
+	project := os.DirFS("../../..")
 	design, err := fs.ReadFile(project, "node/replication/DESIGN.md")
 	_, table, found := strings.Cut(string(design), "| the library | kv | in | test |")
 	if err != nil || !found {
@@ -26,7 +26,7 @@ func TestRegressionsOfSafetyAlwaysRun(t *testing.T) {
 }
 
 func TestEachPromiseHasItsFileAndItsTest(t *testing.T) {
-	project := os.DirFS("../..")
+	project := os.DirFS("../../..")
 	page, err := fs.ReadFile(project, "docs/architecture.md")
 	table := regexp.MustCompile(`\| promise \| kept by \| guarded by \|.*\n.*\n((?:\|.*\n)+)`).FindSubmatch(page)
 	if table == nil {

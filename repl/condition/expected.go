@@ -1,12 +1,10 @@
 package condition
 
 import (
-	"context"
 	"time"
 
 	"kv/client"
 	"kv/internal/dial"
-	"kv/internal/wait"
 )
 
 // This file is about the members that the leader has not reached only because it has had no time yet. To call them cut
@@ -63,20 +61,12 @@ func (f Facts) formerTrouble(name string) Trouble {
 	return m.Trouble
 }
 
-// ExpectsContact reports whether the leader is about to reach a member, or to give it up.
-func (f Facts) ExpectsContact() bool {
+// expectsContact reports whether the leader is about to reach a member, or to give it up.
+func (f Facts) expectsContact() bool {
 	for i := range f.Members {
 		if f.isExpected(i) {
 			return true
 		}
 	}
 	return false
-}
-
-// Settle calls askAgain while the facts are undecided, but for no longer than a leader needs to decide.
-func Settle(ctx context.Context, isUndecided func() bool, askAgain func()) {
-	began := time.Now()
-	for isUndecided() && time.Since(began) < verdictWait && wait.Sleep(ctx, verdictPoll) {
-		askAgain()
-	}
 }

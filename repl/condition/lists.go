@@ -13,9 +13,9 @@ import (
 // This file decides whose list of the members to believe. A member that has been down may have missed that n4 has
 // joined, and a member that is cut off knows of no leader, although the others have one.
 
-// BestInformed returns the status of the member to ask for a list that is better than a given one, if there is such a
+// bestInformed returns the status of the member to ask for a list that is better than a given one, if there is such a
 // member. That is one that knows the newest leader or, if none knows a leader, the one with the longest log.
-func BestInformed(list client.Membership, own []command.Answer[client.Status]) (best client.Status, found bool) {
+func bestInformed(list client.Membership, own []command.Answer[client.Status]) (best client.Status, found bool) {
 	for _, a := range own {
 		s := a.Value
 		if a.Err != nil || s.Role == client.RoleWaiting {
@@ -42,7 +42,7 @@ func NewestList(ctx context.Context, c *client.Client, list client.Membership) c
 	}
 	asking, cancel := context.WithTimeout(ctx, lastChance)
 	defer cancel()
-	best, found := BestInformed(list, command.AskMembers(asking, list.Names(), c.Status))
+	best, found := bestInformed(list, command.AskMembers(asking, list.Names(), c.Status))
 	if !found || best.LastLogIndex <= authorOf(list).LastLogIndex {
 		return list
 	}
@@ -108,8 +108,8 @@ func withoutView(list client.Membership) client.Membership {
 // stops closes its client port first, its last answers take time to arrive, and LastContact is rounded down.
 const lastWords = 50 * time.Millisecond
 
-// HeardSince reports whether the leader has heard from a member since a time, according to a list that was asked for at
+// heardSince reports whether the leader has heard from a member since a time, according to a list that was asked for at
 // listedAt. If it has not, a member that has been silent since then is Facts.Unconfirmed.
-func HeardSince(m client.MemberStatus, listedAt, since time.Time) bool {
+func heardSince(m client.MemberStatus, listedAt, since time.Time) bool {
 	return !listedAt.Add(-m.LastContact).Before(since.Add(lastWords))
 }

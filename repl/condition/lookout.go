@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/repl/command"
 )
 
 const (
-	// answerWait bounds the wait for one answer of a member.
-	answerWait = time.Second
+	// answerWait bounds the wait for one answer of a member, and patientWait does so for Examine.
+	answerWait, patientWait = time.Second, 2 * time.Second
 	// lastChance is how long a member that the leader does not reach still gets to answer this client.
 	lastChance = 250 * time.Millisecond
 	// A leader counts a member as reachable for a second after their last contact. Look waits up to verdictWait until
@@ -42,13 +43,6 @@ func Forget(env *command.Env) {
 	l.epoch++
 }
 
-// Complete returns a list of members that has just arrived, with what the Lookout knows better.
-func (l *Lookout) Complete(list client.Membership) client.Membership {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return newer(l.members, list)
-}
-
 // Recent returns the condition of a look that has ended at most maxAge ago, if there is one.
 func (l *Lookout) Recent(maxAge time.Duration) (_ Condition, found bool) {
 	l.mu.Lock()
@@ -62,7 +56,7 @@ func (l *Lookout) Recent(maxAge time.Duration) (_ Condition, found bool) {
 // Look asks the members, and returns the condition of the cluster. It takes a few milliseconds if all members answer,
 // and otherwise up to about three seconds. The error says why no member has answered; the condition is valid even then.
 func (l *Lookout) Look(ctx context.Context, env *command.Env) (Condition, error) {
-	return l.look(ctx, &survey{env: env})
+	return l.Follow(ctx, env, nil)
 }
 
 // Glance is Look for a caller that only needs the leader and the majority. Once those are certain, it hardly waits for
@@ -71,20 +65,43 @@ func (l *Lookout) Glance(ctx context.Context, env *command.Env) (Condition, erro
 	return l.look(ctx, &survey{env: env, hurried: true})
 }
 
-func (l *Lookout) look(ctx context.Context, s *survey) (Condition, error) {
-	s.faults = FaultsOf(s.env.Playground) // it waits for a node that starts or stops, so l.mu must not be held
+// Follow is Look for a caller that shows the cluster live. It passes the facts to found as soon as it has any, and again
+// whenever it has asked for the leader's verdict.
+func (l *Lookout) Follow(ctx context.Context, env *command.Env, found func(Facts)) (Condition, error) {
+	return l.look(ctx, &survey{env: env, found: found})
+}
+
+// Examine returns the facts for a command that reports on each member. Unlike Look, it waits for the cluster as any
+// request does, and then for each member, even for one that is known to be down. again asks those that have answered
+// once more. An error means that no member has listed the others.
+func (l *Lookout) Examine(ctx context.Context, env *command.Env) (f Facts, again func() Facts, err error) {
+	s := &survey{env: env, patient: true, listing: listing{askedAt: time.Now()}}
+	s.list, err = env.Client.Members(ctx)
+	if err != nil {
+		return Facts{}, nil, err
+	}
+	env.Client.Resolve(ctx)
+	f, _ = l.collect(ctx, s)
+	return f, func() Facts { return s.askAgain(ctx) }, nil
+}
+
+// collect carries out a survey. It also returns the epoch in which the survey has begun.
+func (l *Lookout) collect(ctx context.Context, s *survey) (f Facts, epoch int) {
 	l.mu.Lock()
-	members, before, epoch := l.members, l.last, l.epoch
+	members := l.members
+	s.before, epoch = l.last, l.epoch
 	l.mu.Unlock()
 
-	ctx = client.ObserveWaits(ctx, nil) // nobody waits for these requests
-	s.askAll(ctx, members)
-	asked := time.Now()
-	f := s.facts(ctx, before, asked)
-	Settle(ctx, func() bool { return s.needsVerdict(f) }, func() {
-		s.askAgain(ctx)
-		f = s.facts(ctx, before, asked)
-	})
+	f = s.askAll(ctx, members)
+	for s.needsVerdict(f) && time.Since(s.asked) < verdictWait && wait.Sleep(ctx, verdictPoll) {
+		f = s.askAgain(ctx)
+	}
+	return f, epoch
+}
+
+// look carries out a survey, and remembers the result.
+func (l *Lookout) look(ctx context.Context, s *survey) (Condition, error) {
+	f, epoch := l.collect(client.ObserveWaits(ctx, nil), s) // nobody waits for these requests
 	c := Assess(f)
 	if ctx.Err() != nil {
 		return c, ctx.Err()

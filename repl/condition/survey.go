@@ -13,8 +13,12 @@ import (
 // survey is one look at a cluster.
 type survey struct {
 	env     *command.Env
-	hurried bool // see Glance
+	hurried bool        // see Glance
+	patient bool        // see Examine
+	found   func(Facts) // see Follow; may be nil
+	before  *Condition  // see Facts.Before
 	faults  Faults
+	asked   time.Time // by then, each member had answered or failed to
 	// members is the newest list. Only if it has come during this look, it may be FromLeader.
 	members client.Membership
 	listing // the last one
@@ -36,21 +40,25 @@ type listing struct {
 
 // askAll asks the members of an earlier list for their status, and then the best informed one for a new list. In that
 // order it does not wait for an old leader that is frozen.
-func (s *survey) askAll(ctx context.Context, earlier client.Membership) {
+func (s *survey) askAll(ctx context.Context, earlier client.Membership) Facts {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s.members, s.own = withoutView(earlier), make(map[string]command.Answer[client.Status])
+	s.faults = FaultsOf(s.env.Playground)
+	if s.patient {
+		s.adoptList()
+	}
 	if s.hurried && earlier.FromLeader {
 		s.early, s.earlyFrom = make(chan listing, 1), earlier.Member
 		go func() { s.early <- s.fetch(ctx, earlier.Member) }()
 	}
 	s.askStatuses(ctx)
-	best, _ := BestInformed(s.members, s.answers())
+	best, _ := bestInformed(s.members, s.answers())
 	if best.Member == "" && (len(s.members.Members) == 0 || !s.isLeaderless() || s.faults.Arranged) {
 		s.askMembers(ctx, "")
 		s.askStatuses(ctx)
 	}
-	if best, found := BestInformed(s.members, s.answers()); found && s.isWorthAsking(best) {
+	if best, found := bestInformed(s.members, s.answers()); found && s.isWorthAsking(best) {
 		s.askMembers(ctx, best.Member)
 		if !s.members.FromLeader && best.Leader.Name != "" {
 			s.askAnotherFollower(ctx)
@@ -64,6 +72,8 @@ func (s *survey) askAll(ctx context.Context, earlier client.Membership) {
 	case !s.hurried: // a follower may have forwarded the request for the list to a frozen leader
 		s.askLone(ctx, lastChance)
 	}
+	s.asked = time.Now()
+	return s.facts(ctx)
 }
 
 // askAnotherFollower is called when a follower has got no list from its leader. That follower may have been cut off a
@@ -74,18 +84,28 @@ func (s *survey) askAnotherFollower(ctx context.Context) {
 	others := slices.DeleteFunc(s.answers(), func(a command.Answer[client.Status]) bool {
 		return a.Member == s.source || a.Value.Leader.Name == "" || a.Value.Freshness.LastContact > answerWait/2
 	})
-	if best, found := BestInformed(s.members, others); found {
+	if best, found := bestInformed(s.members, others); found {
 		s.askMembers(ctx, best.Member)
 	}
 }
 
 // askAgain asks for the list once more, and for the status of each member that has answered. A hurried survey becomes a
 // full one and asks all members, because it has not waited long enough to learn why a member fails.
-func (s *survey) askAgain(ctx context.Context) {
+func (s *survey) askAgain(ctx context.Context) Facts {
+	s.faults = FaultsOf(s.env.Playground)
 	s.askMembers(ctx, s.source)
 	maps.DeleteFunc(s.own, func(_ string, a command.Answer[client.Status]) bool { return a.Err == nil || s.hurried })
 	s.hurried = false
 	s.askStatuses(ctx)
+	return s.facts(ctx)
+}
+
+// bound returns the context for one request.
+func (s *survey) bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.patient {
+		return context.WithTimeout(ctx, patientWait)
+	}
+	return context.WithTimeout(ctx, answerWait)
 }
 
 // isLeaderless reports whether the cluster is a playground without a leader.
@@ -114,7 +134,7 @@ func (s *survey) askLone(ctx context.Context, wait time.Duration) {
 
 // fetch asks a member for the list, or any member for "". It does not change the survey.
 func (s *survey) fetch(ctx context.Context, source string) listing {
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	ctx, cancel := s.bound(ctx)
 	defer cancel()
 	l := listing{source: source, askedAt: time.Now()}
 	l.list, l.err = s.env.Client.MembersAt(ctx, source)
@@ -128,6 +148,11 @@ func (s *survey) askMembers(ctx context.Context, source string) {
 	} else {
 		s.listing = s.fetch(ctx, source)
 	}
+	s.adoptList()
+}
+
+// adoptList takes over the result of the last listing.
+func (s *survey) adoptList() {
 	if s.err != nil {
 		s.members = withoutView(s.members)
 		return
@@ -141,24 +166,24 @@ func (s *survey) askMembers(ctx context.Context, source string) {
 // askStatuses asks the members that have not been asked yet, all at the same time. As soon as one of them says that it
 // leads, it also asks that one for the list of members.
 func (s *survey) askStatuses(ctx context.Context) {
-	asking, cancel := context.WithTimeout(ctx, answerWait)
+	asking, cancel := s.bound(ctx)
 	defer cancel()
 	answers, open := make(chan command.Answer[client.Status], len(s.members.Members)), 0
 	for _, name := range s.members.Names() {
-		if _, asked := s.own[name]; asked || s.faults.stop(name) {
+		if _, asked := s.own[name]; asked || (s.faults.stop(name) && !s.patient) {
 			continue
 		}
 		open++
 		go func() {
 			status, err := s.env.Client.Status(asking, name)
-			if err != nil && asking.Err() != nil && !IsUnready(err) {
+			if err != nil && asking.Err() != nil && !IsUnready(err) && !s.patient {
 				err = client.ErrTimeout
 			}
 			answers <- command.Answer[client.Status]{Member: name, Value: status, Err: err}
 		}()
 	}
 	for ; open > 0; open-- {
-		if s.onlyLostAreOpen() || (s.hurried && s.members.FromLeader) {
+		if (s.onlyLostAreOpen() && !s.patient) || (s.hurried && s.members.FromLeader) {
 			defer time.AfterFunc(lastChance, cancel).Stop()
 		}
 		a := <-answers
@@ -189,27 +214,29 @@ func (s *survey) answers() (all []command.Answer[client.Status]) {
 	return all
 }
 
-// facts returns what the survey has found. before is Facts.Before, and asked is the time by which all members
-// had answered or failed to.
-func (s *survey) facts(ctx context.Context, before *Condition, asked time.Time) Facts {
+// facts returns what the survey has found, and also passes it to s.found.
+func (s *survey) facts(ctx context.Context) Facts {
 	f := Facts{Membership: s.members, Own: s.answers(), Lone: s.lone, LoneErr: s.loneErr, Faults: s.faults}
-	f.Before = before
+	f.Before = s.before
 	answered := s.lone != nil
 	for i, m := range s.members.Members {
 		answered = answered || f.Own[i].Err == nil
-		isConfirmed := f.formerTrouble(m.Name) == Hidden || HeardSince(m, s.askedAt, asked)
-		if s.own[m.Name].Err != nil && s.members.FromLeader && m.Reachable && !isConfirmed {
+		isConfirmed := f.formerTrouble(m.Name) == Hidden || heardSince(m, s.askedAt, s.asked)
+		if s.own[m.Name].Err != nil && !s.faults.stop(m.Name) && s.members.FromLeader && m.Reachable && !isConfirmed {
 			f.Unconfirmed = append(f.Unconfirmed, m.Name)
 		}
 	}
 	f.Etcd = answered && s.env.Client.IsEtcd(ctx)
+	if s.found != nil {
+		s.found(f)
+	}
 	return f
 }
 
 // needsVerdict reports whether to wait until the leader has heard from the unconfirmed and the expected members, or has
 // given them up.
 func (s *survey) needsVerdict(f Facts) bool {
-	if len(f.Unconfirmed) == 0 && !f.ExpectsContact() {
+	if len(f.Unconfirmed) == 0 && !f.expectsContact() {
 		return false
 	}
 	f.Ended = f.Unconfirmed

@@ -25,23 +25,22 @@ import (
 // collector puts the frames of one browser together. Goroutines ask the members, so that one that does not answer
 // holds up nothing.
 type collector struct {
-	env    *command.Env
-	ctx    context.Context
-	cancel context.CancelFunc
-	asking sync.WaitGroup
-	story  *trace.Story
-	flow   *flow         // nil without a playground
-	known  chan struct{} // closed when each member has answered, or has failed to
-	answer func()        // closes known once
+	env     *command.Env
+	ctx     context.Context
+	cancel  context.CancelFunc
+	asking  sync.WaitGroup
+	story   *trace.Story
+	flow    *flow         // nil without a playground
+	known   chan struct{} // closed when each member has answered, or has failed to
+	answer  func()        // closes known once
+	changed chan struct{} // buffered by one; see lookSoon
 	// statusOnly is set once a member has said that it does not show its log.
 	statusOnly atomic.Bool
 	outdated   atomic.Bool // see isOfAnother
 
 	mu        sync.Mutex // guards all below
 	members   map[string]*seen
-	cluster   client.Membership
-	listedAt  time.Time // when cluster was asked for; zero if the last request has failed
-	etcd      bool
+	cluster   condition.Facts      // of the last look
 	ended     map[uint64]time.Time // see endTerms
 	clusterID string               // of the first answer
 	request   requestFollower
@@ -78,12 +77,12 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 	c.request = requestFollower{since: time.Now()}
 	c.keys, c.ended = unlistedKeys(), make(map[uint64]time.Time)
 	c.ctx, c.cancel = context.WithCancel(ctx)
-	c.known = make(chan struct{})
+	c.known, c.changed = make(chan struct{}), make(chan struct{}, 1)
 	c.answer = sync.OnceFunc(func() { close(c.known) })
 	if env.Playground != nil {
 		c.flow = newFlow(env.Playground, lab.MotionOf(env))
 	}
-	c.asking.Go(func() { c.every(c.ctx, statusEvery, c.askCluster) })
+	c.asking.Go(c.followCluster)
 	c.asking.Go(func() {
 		select {
 		case <-c.known:
@@ -109,7 +108,7 @@ func (c *collector) noteAsked() {
 func (c *collector) awaitAnswer() {
 	select {
 	case <-c.known:
-	case <-time.After(askTimeout):
+	case <-time.After(2 * askTimeout): // the first look has to name the members
 	}
 }
 
@@ -135,19 +134,34 @@ func (c *collector) every(ctx context.Context, pause time.Duration, do func(cont
 	}
 }
 
-// askCluster learns who the members are.
-func (c *collector) askCluster(ctx context.Context) {
-	asked := time.Now()
-	m, err := c.env.Client.MembersAt(ctx, c.listSource())
-	isEtcd := err == nil && c.env.Client.IsEtcd(ctx)
+// followCluster looks at the cluster each statusEvery, and after lookSoon.
+func (c *collector) followCluster() {
+	for c.ctx.Err() == nil {
+		_, _ = condition.In(c.env).Follow(c.ctx, c.env, c.adopt) // the facts say if no member answers
+		select {
+		case <-c.changed:
+		case <-time.After(statusEvery):
+		case <-c.ctx.Done():
+		}
+	}
+}
+
+// lookSoon is called when an answer of a member shows that the last look is out of date.
+func (c *collector) lookSoon() {
+	select {
+	case c.changed <- struct{}{}:
+	default:
+	}
+}
+
+// adopt takes over the facts of a look, and begins to ask the members that are new in them.
+func (c *collector) adopt(m condition.Facts) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil || c.isOfAnother(m.Header) {
-		c.listedAt = time.Time{}
+	if len(m.Members) == 0 || c.isOfAnother(m.Header) {
 		return
 	}
-	m = condition.In(c.env).Complete(m)
-	c.cluster, c.listedAt, c.etcd = m, asked, isEtcd
+	c.cluster = m
 	for name, s := range c.members {
 		if !slices.Contains(m.Names(), name) {
 			s.forget()
@@ -250,7 +264,7 @@ func (c *collector) frame() frame {
 		c.endTerms(f.Leaders, now)
 	}
 	f.Cluster, f.ClusterName = c.clusterID, c.cluster.ClusterName
-	f.Request = c.request.next(RequestsOf(c.env).Last(), f.Members, c.cluster)
+	f.Request = c.request.next(RequestsOf(c.env).Last(), f.Members, c.cluster.Membership)
 	if f.StatusOnly {
 		f.Now = c.headlineOfStatus(now)
 		return f

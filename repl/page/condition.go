@@ -5,49 +5,20 @@ import (
 	"slices"
 	"time"
 
-	"kv/client"
 	"kv/node/playground"
-	"kv/repl/command"
 	"kv/repl/condition"
 )
 
-// assess returns the condition of the cluster. c.mu is held.
-//
-// The collector asks the members five times as often as it asks the leader about them, so the leader's view may be
-// older than the silence of a member.
-func (c *collector) assess() condition.Condition { return condition.Assess(c.facts()) }
-
-func (c *collector) facts() condition.Facts {
-	f := condition.Facts{Membership: c.cluster, Etcd: c.etcd, Faults: condition.FaultsOf(c.env.Playground)}
-	f.FromLeader = f.FromLeader && !c.listedAt.IsZero()
-	for _, m := range f.Members {
-		s := c.members[m.Name]
-		own := command.Answer[client.Status]{Member: m.Name, Value: s.status}
-		if s.silent || s.ended || s.log == nil {
-			own = command.Answer[client.Status]{Member: m.Name, Err: cmp.Or(s.err, error(client.ErrTimeout))}
-		}
+// assess returns the condition of the cluster. A playground knows its faults sooner than the next look. c.mu is held.
+func (c *collector) assess() condition.Condition {
+	f := c.cluster
+	f.Faults = condition.FaultsOf(c.env.Playground)
+	for name, s := range c.members {
 		if s.ended {
-			f.Ended = append(f.Ended, m.Name)
+			f.Ended = append(f.Ended, name)
 		}
-		if own.Err != nil && !condition.HeardSince(m, c.listedAt, s.silentSince) {
-			f.Unconfirmed = append(f.Unconfirmed, m.Name)
-		}
-		f.Own = append(f.Own, own)
 	}
-	return f
-}
-
-// listSource returns the member to ask for the list of members, or "" for any. If the leader does not answer this
-// client, it has to be one that follows the leader, because a member that is cut off would deny that there is one.
-func (c *collector) listSource() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	best, _ := condition.BestInformed(c.cluster, c.facts().Own)
-	leader := c.members[best.Leader.Name]
-	if leader == nil || !leader.silent || c.etcd {
-		return ""
-	}
-	return best.Member
+	return condition.Assess(f)
 }
 
 // setReachable sets which members are in contact, and why a running member is not. c.mu is held.
@@ -65,7 +36,7 @@ func (c *collector) setReachable(all []member, now condition.Condition) {
 		case m.InContact || !slices.Contains(running, m.Name):
 		case !slices.Contains(linked, m.Name):
 			all[i].Absence = "cut off"
-		case m.Trouble == condition.Starting, c.members[m.Name].status.Uptime < startTime && !c.etcd:
+		case m.Trouble == condition.Starting, c.members[m.Name].status.Uptime < startTime && !c.cluster.Etcd:
 			all[i].Absence = "starting"
 		default:
 			all[i].Absence = "no contact"

@@ -17,7 +17,7 @@ func TestTermOfDeadLeaderEnds(t *testing.T) {
 		sawLeader bool
 		ago       time.Duration
 	}{{true, 5 * time.Second}, {false, 20 * time.Second}} {
-		dead := &seen{silent: true, err: client.ErrUnreachable, silentSince: now.Add(-5 * time.Second)}
+		dead := &seen{silent: true, silentSince: now.Add(-5 * time.Second)}
 		if c.sawLeader {
 			dead.log = new(kvv1.LogEntriesResponse)
 		}
@@ -30,6 +30,11 @@ func TestTermOfDeadLeaderEnds(t *testing.T) {
 		for _, name := range []string{"n1", "n2", "n3"} {
 			m := client.MemberStatus{Member: client.Member{Name: name}, Voter: true}
 			page.cluster.Members = append(page.cluster.Members, m)
+			own := command.Answer[client.Status]{Member: name, Value: page.members[name].status}
+			if page.members[name].silent {
+				own.Err = client.ErrUnreachable
+			}
+			page.cluster.Own = append(page.cluster.Own, own)
 		}
 		terms := []leader{{Member: "n1", Term: 2, From: millisOf(now.Add(-time.Hour))}}
 		page.endTerms(terms, page.assess())

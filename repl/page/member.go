@@ -17,11 +17,9 @@ const ownKeys = 4
 
 // seen is what a member has said about itself.
 type seen struct {
-	forget context.CancelFunc
-	silent bool
-	// err is why it is silent, and silentSince when it first failed to answer.
-	err         error
-	silentSince time.Time
+	forget      context.CancelFunc
+	silent      bool
+	silentSince time.Time                // when it first failed to answer
 	ended       bool                     // its node has been down since its last answer
 	log         *kvv1.LogEntriesResponse // nil before the first answer
 	// shared is what the logs of others have shown of its log since its last answer. It may have got more entries just
@@ -57,6 +55,11 @@ func hasGrantedVote(before, now client.Status) bool {
 	return now.Term != before.Term || now.Raft.VotedFor != before.Raft.VotedFor
 }
 
+// hasChangedRole reports whether a member has got another role, term or leader between two of its answers.
+func hasChangedRole(before, now client.Status) bool {
+	return now.Role != before.Role || now.Term != before.Term || now.Leader != before.Leader
+}
+
 // report is one round of answers of a member.
 type report struct {
 	status  client.Status
@@ -84,7 +87,10 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 	if err != nil && !s.silent {
 		s.silentSince = time.Now()
 	}
-	s.silent, s.err = err != nil, err
+	if s.silent != (err != nil) || (err == nil && (s.ended || hasChangedRole(s.status, now.status))) {
+		c.lookSoon()
+	}
+	s.silent = err != nil
 	if s.silent {
 		s.reads, s.writeMs = rate{}, 0
 		return

@@ -138,7 +138,7 @@ func confirmRemoval(ctx context.Context, env *command.Env, name string) (bool, e
 }
 
 // unsafeRemoval returns the error with which the cluster would refuse a removal that leaves no majority.
-func unsafeRemoval(name string, left Quorum) error {
+func unsafeRemoval(name string, left condition.Quorum) error {
 	if left.Voters == 0 {
 		err := kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", name)
 		return kverr.Advise(err, "A cluster needs a voter. Add another member first.")

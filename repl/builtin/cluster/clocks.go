@@ -17,7 +17,7 @@ const clockOff = 5 * time.Second
 // client. Round trips never count as a difference.
 func (v view) judgeClocks() (found []finding) {
 	var known []client.Status
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		if own.Err == nil && own.Value.ClockError > 0 {
 			known = append(known, own.Value)
 		}

@@ -92,7 +92,7 @@ func (v view) judgeEtcd(took time.Duration, failed error) []finding {
 	}
 	found := []finding{reads, leader, v.judgeEtcdMajority(failed == nil)}
 	var alarms []string
-	for i, own := range v.own {
+	for i, own := range v.Own {
 		found = append(found, v.judgeEtcdMember(i)...)
 		alarms = append(alarms, strings.Split(own.Value.Resources.Failure, "; ")...)
 	}
@@ -126,8 +126,8 @@ func (v view) judgeEtcdMajority(works bool) finding {
 }
 
 func (v view) judgeEtcdMember(i int) (found []finding) {
-	m, s := v.Members[i], v.own[i].Value
-	if err := v.own[i].Err; err != nil {
+	m, s := v.Members[i], v.Own[i].Value
+	if err := v.Own[i].Err; err != nil {
 		return []finding{{warning, m.Name, print.Describe(err).Error, "Start it, or make its client address reachable from here."}}
 	}
 	if v.FromLeader && s.Leader.Name == "" {
@@ -150,7 +150,7 @@ func successor(ctx context.Context, env *command.Env) (string, error) {
 		return "", err
 	}
 	var best client.Status
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		if s := own.Value; s.Role == client.RoleFollower && s.AppliedIndex > best.AppliedIndex {
 			best = s
 		}

@@ -57,7 +57,7 @@ func (v view) facts(took time.Duration, failed error) map[string]any {
 		facts["writes"] = writeFacts{print.Duration(took)}
 	}
 	var term uint64
-	for i, own := range v.own {
+	for i, own := range v.Own {
 		s := own.Value
 		if own.Err != nil {
 			continue

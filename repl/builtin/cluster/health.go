@@ -57,11 +57,9 @@ var health = &command.Command{
 		endWait := waiting.For(ctx, "until each follower has stored an entry")
 		v.awaitProgress(ctx, env.Client.Members)
 		endWait()
-		v.askAgain(ctx, env.Client)
-		if best, found := condition.BestInformed(v.Membership, v.own); found && best.Leader.Term > v.Leader.Term {
-			v.askForList(ctx, env, best.Member) // another leader was elected during the waits
-		}
-		v.faults, v.forPerson = condition.FaultsOf(env.Playground), env.Screen && waiting.Attended(ctx)
+		// A member knows how long a sync takes only once that has ended or has lasted for a while, which is so by now.
+		v.Facts = v.lookAgain()
+		v.forPerson = env.Screen && waiting.Attended(ctx)
 		v.isTyped = session.IsAsked(env)
 		condition.Said(env, v.condition())
 		v.notRenewed = env.Client.Renew(ctx)
@@ -173,7 +171,7 @@ func judge(v view, took time.Duration, failed error) []finding {
 // judgeBackups returns the finding about the last full backup, none if there never was one.
 func (v view) judgeBackups() []finding {
 	var last time.Time
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		if own.Err == nil && own.Value.LastBackup.After(last) {
 			last = own.Value.LastBackup
 		}
@@ -231,7 +229,7 @@ func (v view) delay() string {
 
 func (v view) judgeLeader() finding {
 	c := v.condition()
-	if c.Leader != "" && v.own[slices.Index(v.Names(), c.Leader)].Err == nil {
+	if c.Leader != "" && v.Own[slices.Index(v.Names(), c.Leader)].Err == nil {
 		return finding{ok, "leader", fmt.Sprintf("%s in term %d", c.Leader, c.Via.Term), ""}
 	}
 	if c.Leader != "" {
@@ -251,7 +249,7 @@ func (v view) judgeLeader() finding {
 	if obstacles := c.Obstacles(); len(obstacles) > 0 {
 		f.Detail, f.Advice = "none; "+strings.Join(obstacles, "; "), c.ElectionAdvice()
 	}
-	if v.quorum().Majority() && v.faults.Held {
+	if v.quorum().Majority() && v.Faults.Held {
 		f.Advice = "Messages are held, so no timer runs out: `elect` a node and `deliver`, or `release` them."
 	}
 	return f
@@ -280,7 +278,7 @@ func (v view) judgeMajority(failed error) finding {
 		return finding{bad, "majority", text, "Enough voters run, but too few answer the leader in time. See below."}
 	case !q.Majority():
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
-	case !v.FromLeader && v.faults.Links != nil:
+	case !v.FromLeader && v.Faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader && slices.ContainsFunc(v.links, Link.Failed):
 		return finding{warning, "majority", text + "; not all members reach each other", "Check the links below."}
@@ -310,7 +308,7 @@ func (v view) adviceOnOtherVoters() string {
 
 // unlessHeld returns advice about entries that are not stored, or the likelier cause in a playground that holds messages.
 func (v view) unlessHeld(advice string) string {
-	if v.faults.Held {
+	if v.Faults.Held {
 		return "Messages are held: `deliver` or `release` them."
 	}
 	return advice
@@ -318,7 +316,7 @@ func (v view) unlessHeld(advice string) string {
 
 // judgeMember returns the findings about one member, none if it is well.
 func (v view) judgeMember(i int) (found []finding) {
-	m, own := v.Members[i], v.own[i]
+	m, own := v.Members[i], v.Own[i]
 	if condition.IsStarting(own.Value) {
 		return []finding{{warning, m.Name, "it is starting", "Wait until it has loaded its data."}}
 	}
@@ -366,7 +364,7 @@ func (v view) judgeMember(i int) (found []finding) {
 	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !isStalled {
 		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
 	}
-	mayHaveRestarted := !v.FromLeader && !v.faults.Arranged // an arranged node begins with unapplied entries
+	mayHaveRestarted := !v.FromLeader && !v.Faults.Arranged // an arranged node begins with unapplied entries
 	if s := own.Value; mayHaveRestarted && condition.Unapplied(s) > 0 {
 		found = append(found, finding{warning, m.Name, "it restarted and has not applied the last " + print.Count(s.LastLogIndex-s.AppliedIndex, "entry") + " of its log",
 			"It does so once there is a leader. Until then, stale reads and backups lack them."})
@@ -379,7 +377,7 @@ func (v view) judgeMember(i int) (found []finding) {
 
 // judgeSpeed returns the findings about the disk of a member, and about its link to the leader.
 func (v view) judgeSpeed(i int) (found []finding) {
-	c, own := v.condition(), v.own[i].Value
+	c, own := v.condition(), v.Own[i].Value
 	m := c.Members[i]
 	checkDisk := "Check the disk of " + m.Name + "."
 	if m.Name == c.Leader && len(c.Delaying()) == 1 && c.Tolerated() > 0 {
@@ -403,8 +401,8 @@ func (v view) judgeSpeed(i int) (found []finding) {
 
 // judgeSilence returns the finding about a member that does not answer.
 func (v view) judgeSilence(i int) finding {
-	m, why := v.Members[i], print.Describe(v.own[i].Err).Error
-	if errors.Is(v.own[i].Err, client.ErrTimeout) {
+	m, why := v.Members[i], print.Describe(v.Own[i].Err).Error
+	if errors.Is(v.Own[i].Err, client.ErrTimeout) {
 		why = "no answer in time"
 	}
 	if v.reaches(i) {
@@ -425,7 +423,7 @@ func (v view) judgeSilence(i int) finding {
 		}
 		return finding{warning, m.Name, why, start + ". If it has moved, `join` its new client address."}
 	}
-	if !m.NeverContacted && !v.faults.Held { // a playground that holds messages answers the heartbeats itself
+	if !m.NeverContacted && !v.Faults.Held { // a playground that holds messages answers the heartbeats itself
 		why += fmt.Sprintf("; last contact %v ago", print.Duration(m.LastContact))
 	}
 	advice := fmt.Sprintf("%s or, if it is gone for good, `remove %s`.", start, m.Name)
@@ -435,7 +433,7 @@ func (v view) judgeSilence(i int) finding {
 // tried returns the addresses at which members have tried to connect to another one in vain, and why.
 func (v view) tried(name string) string {
 	var tried []string
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		for _, u := range own.Value.Unreachable {
 			if text := u.Address + ": " + u.Reason; u.Name == name && !slices.Contains(tried, text) {
 				tried = append(tried, text)
@@ -460,7 +458,7 @@ func rejoin(name string, s client.Status) string {
 // judgeVersions returns the findings about the versions of the members and of the cluster.
 func (v view) judgeVersions() (found []finding) {
 	versions := map[string][]string{}
-	for i, own := range v.own {
+	for i, own := range v.Own {
 		if own.Err != nil || v.isEmpty(i) {
 			continue
 		}

@@ -47,7 +47,7 @@ var leader = &command.Command{
 			}
 			return nil, kverr.ErrNoLeader.Withf("%s", text)
 		}
-		if q := (Quorum{Voters: h.Voters, Reachable: h.Reachable}); !h.Quorum && !q.Majority() {
+		if q := (condition.Quorum{Voters: h.Voters, Reachable: h.Reachable}); !h.Quorum && !q.Majority() {
 			env.Note("%s has no contact with a majority: %s.", h.Leader.Name, q)
 		}
 		return leading{

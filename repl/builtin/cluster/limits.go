@@ -26,7 +26,7 @@ func near(used, limit uint64) bool { return limit > 0 && float64(used) >= nearLi
 
 // newest returns the status of the member that has applied most.
 func (v view) newest() (newest client.Status) {
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		if own.Err == nil && own.Value.AppliedIndex >= newest.AppliedIndex {
 			newest = own.Value
 		}
@@ -38,7 +38,7 @@ func (v view) newest() (newest client.Status) {
 // write of `health` adds nothing, so it cannot tell.
 func (v view) full() bool {
 	s := v.newest()
-	refused := slices.ContainsFunc(v.own, func(own command.Answer[client.Status]) bool { return own.Value.Resources.QuotaRefused })
+	refused := slices.ContainsFunc(v.Own, func(own command.Answer[client.Status]) bool { return own.Value.Resources.QuotaRefused })
 	return near(s.LiveBytes, s.QuotaBytes) && (refused || s.LiveBytes+smallestKey > s.QuotaBytes)
 }
 

@@ -28,7 +28,7 @@ func (v view) checkLinks(ctx context.Context, env *command.Env) Links {
 
 // linkEnds returns the members that answer this client, and all that are known to run.
 func (v view) linkEnds() (answering, running []string) {
-	for i, own := range v.own {
+	for i, own := range v.Own {
 		answers := own.Err == nil && own.Value.Role != client.RoleWaiting
 		if answers {
 			answering = append(answering, v.Members[i].Name)
@@ -78,8 +78,8 @@ func (v view) judgeLinks() (found []finding) {
 	}
 	for _, port := range ports {
 		f := port.judge(words.List(callers[port]))
-		isCut := v.faults.Links != nil && !v.faults.Links(callers[port][0], port.member)
-		if isCut || v.faults.States[port.member] != "" { // a node from outside may well have a wrong address
+		isCut := v.Faults.Links != nil && !v.Faults.Links(callers[port][0], port.member)
+		if isCut || v.Faults.States[port.member] != "" { // a node from outside may well have a wrong address
 			f.Advice = v.unlessFaulty(f.Advice)
 		}
 		found = append(found, f)
@@ -157,7 +157,7 @@ func (v view) judgeFarLeader() []finding {
 
 // mayBeLinked reports whether nothing is known to be wrong with the link between two members.
 func (v view) mayBeLinked(a, b string) bool {
-	if v.faults.Links != nil && !v.faults.Links(a, b) {
+	if v.Faults.Links != nil && !v.Faults.Links(a, b) {
 		return false
 	}
 	isBad := func(l Link) bool { return l.Failed() || isSlow(l) }
@@ -176,7 +176,7 @@ func (v view) judgeTolerance(text string, spare int) finding {
 		return finding{warning, "majority", text + "; the next failure may stop the cluster" + because, advice}
 	case tolerated < spare:
 		return finding{warning, "majority", claim + because, advice}
-	case v.forPerson && v.faults.Links == nil && LinksTolerated(voters, c.Needed(), v.links.Work) < spare:
+	case v.forPerson && v.Faults.Links == nil && LinksTolerated(voters, c.Needed(), v.links.Work) < spare:
 		claim += " if they reach each other, which could not be checked"
 	}
 	return finding{ok, "majority", claim, ""}

@@ -13,7 +13,7 @@ import (
 // leaves out a member that all of those have reached there: they are on its machine, or have tunnels.
 func (v view) judgeLoopback() (found []finding) {
 	for i, m := range v.Members {
-		isCutOff := v.own[i].Err == nil && !v.FromLeader && v.isOutsideSilent()
+		isCutOff := v.Own[i].Err == nil && !v.FromLeader && v.isOutsideSilent()
 		if !onLoopback(m.RaftAddress) || (v.isReachedFromOutside(m.Name) && !isCutOff) {
 			continue
 		}
@@ -32,7 +32,7 @@ func (v view) judgeLoopback() (found []finding) {
 // isReachedFromOutside reports whether each member beyond loopback that answers has reached the Raft port of a member.
 func (v view) isReachedFromOutside(name string) bool {
 	for i, other := range v.Members {
-		isOutside := v.own[i].Err == nil && other.RaftAddress != "" && !onLoopback(other.RaftAddress)
+		isOutside := v.Own[i].Err == nil && other.RaftAddress != "" && !onLoopback(other.RaftAddress)
 		hasReached := func(l Link) bool { return l.From == other.Name && !l.Failed() }
 		if isOutside && !slices.ContainsFunc(v.links.Between(other.Name, name), hasReached) {
 			return false
@@ -48,7 +48,7 @@ func (v view) isOutsideSilent() (isSilent bool) {
 		if !strings.Contains(m.RaftAddress, ":") || onLoopback(m.RaftAddress) { // an unknown address has no port
 			continue
 		}
-		if v.own[i].Err == nil {
+		if v.Own[i].Err == nil {
 			return false
 		}
 		isSilent = true

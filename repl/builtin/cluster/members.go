@@ -76,13 +76,13 @@ type member struct {
 // member describes a member by its own words, and by those of the leader where it does not
 // answer.
 func (v view) member(i int) member {
-	seen, own := v.Members[i], v.own[i]
+	seen, own := v.Members[i], v.Own[i]
 	m := member{Name: seen.Name, Role: roleState(v.role(i)), Voter: seen.Voter, State: v.state(i),
 		Address: seen.KVAddress, RaftAddress: seen.RaftAddress, Version: seen.Version}
 	if own.Err == nil && !condition.IsStarting(own.Value) {
 		m.Version = own.Value.Self.Version // it may not have registered yet
 		m.Term, m.Applied = new(own.Value.Term), new(own.Value.AppliedIndex)
-		if v.etcd {
+		if v.Etcd {
 			m.Applied = known(own.Value.AppliedIndex)
 		}
 	} else if v.FromLeader && !seen.NeverContacted {
@@ -91,7 +91,7 @@ func (v view) member(i int) member {
 	if m.Applied != nil && v.FromLeader { // only the leader knows what is committed
 		m.Behind = new(v.behind(*m.Applied))
 	}
-	isImitated := v.faults.Held && !v.reaches(i) // a playground that holds messages answers the heartbeats itself
+	isImitated := v.Faults.Held && !v.reaches(i) // a playground that holds messages answers the heartbeats itself
 	if v.FromLeader && !seen.NeverContacted && seen.Role != client.RoleLeader && !isImitated {
 		m.Contact = new(print.Duration(seen.LastContact))
 	}
@@ -101,7 +101,7 @@ func (v view) member(i int) member {
 // role returns the role that a member has by its own account, unless it has not noticed yet that
 // another leads.
 func (v view) role(i int) client.Role {
-	seen, own := v.Members[i], v.own[i]
+	seen, own := v.Members[i], v.Own[i]
 	switch {
 	case own.Err == nil && !(v.FromLeader && own.Value.Role == client.RoleLeader && seen.Role != client.RoleLeader):
 		return own.Value.Role
@@ -123,11 +123,11 @@ func roleState(r client.Role) print.State {
 
 // state returns the STATE of a member. Programs may rely on a fixed set of words, so only a person gets the finer ones.
 func (v view) state(i int) print.State {
-	answers, reached := v.own[i].Err == nil, v.reaches(i)
+	answers, reached := v.Own[i].Err == nil, v.reaches(i)
 	switch {
-	case v.forPerson && condition.IsStarting(v.own[i].Value):
+	case v.forPerson && condition.IsStarting(v.Own[i].Value):
 		return print.State{Word: "starting", Mood: print.Warning}
-	case answers && v.Members[i].Stalled && !v.faults.HoldsAll(): // the state repeats what the list says
+	case answers && v.Members[i].Stalled && !v.Faults.HoldsAll(): // the state repeats what the list says
 		return print.State{Word: "stalled", Mood: print.Warning}
 	case answers && (reached || !v.FromLeader):
 		return print.State{Word: "ok", Mood: print.Good}
@@ -135,7 +135,7 @@ func (v view) state(i int) print.State {
 		return print.State{Word: "late", Mood: print.Warning}
 	case answers:
 		return print.State{Word: "cut off", Mood: print.Bad}
-	case reached, !v.FromLeader, v.etcd, v.forPerson && v.condition().Members[i].Trouble == condition.Silent:
+	case reached, !v.FromLeader, v.Etcd, v.forPerson && v.condition().Members[i].Trouble == condition.Silent:
 		return print.State{Word: "no answer", Mood: print.Warning}
 	default:
 		return print.State{Word: "down", Mood: print.Bad}

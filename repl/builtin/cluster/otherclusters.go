@@ -14,7 +14,7 @@ import (
 // has heard lately. It is only a warning, because the other cluster may be a harmless drill.
 func (v view) judgeOtherClusters() (found []finding) {
 	latest := make(map[string]client.OtherCluster)
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		for _, other := range own.Value.OtherClusters {
 			if known, ok := latest[other.ClusterID]; !ok || other.Silence < known.Silence {
 				latest[other.ClusterID] = other

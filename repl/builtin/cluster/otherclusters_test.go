@@ -12,7 +12,8 @@ import (
 func TestNamesOfOtherClusterStayInOneLine(t *testing.T) {
 	t.Parallel()
 	other := client.OtherCluster{ClusterID: "c\x1b[2J", Member: "n1\nok  writes", Host: "127.0.0.1"}
-	v := view{own: []command.Answer[client.Status]{{Value: client.Status{OtherClusters: []client.OtherCluster{other}}}}}
+	var v view
+	v.Own = []command.Answer[client.Status]{{Value: client.Status{OtherClusters: []client.OtherCluster{other}}}}
 	found := v.judgeOtherClusters()
 	if len(found) != 1 {
 		t.Fatalf("the findings are %v", found)

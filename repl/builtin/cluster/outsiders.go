@@ -21,7 +21,7 @@ import (
 // checkPeers asks the members that answer what they find at the addresses of their -peers.
 func (v view) checkPeers(ctx context.Context, c *client.Client) []command.Answer[*kvv1.PeerCheck] {
 	var names []string
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		if own.Err == nil {
 			names = append(names, own.Member)
 		}
@@ -44,7 +44,7 @@ func (v view) outsiders() (all []*kvv1.Outsider) {
 // isEmpty reports whether a node without a cluster has taken the place of a member. A member that has restarted without
 // a leader may not know the others' client addresses, so an empty peer with the member's name counts, too.
 func (v view) isEmpty(i int) bool {
-	m, own := v.Members[i], v.own[i]
+	m, own := v.Members[i], v.Own[i]
 	if own.Err == nil {
 		return condition.IsEmpty(own)
 	}
@@ -93,7 +93,7 @@ func (v view) judgeLostMajority() finding {
 
 // judgeAddress returns the finding about a member at whose address another node answers, if that is so.
 func (v view) judgeAddress(i int) (_ finding, replaced bool) {
-	m, err := v.Members[i], v.own[i].Err
+	m, err := v.Members[i], v.Own[i].Err
 	const empty = "it runs, but has lost its data: it belongs to no cluster"
 	switch {
 	case v.reaches(i): // the address is wrong only for this client
@@ -150,7 +150,7 @@ func (v view) judgePeers() (found []finding) {
 		// A member has its own finding. It may also have another secret than the rest, while that is being changed.
 		isMember := func(m client.MemberStatus) bool { return strings.EqualFold(m.KVAddress, o.GetAddress()) }
 		if i := slices.IndexFunc(v.Members, isMember); i >= 0 {
-			if _, replaced := v.judgeAddress(i); replaced || v.own[i].Err == nil || v.reaches(i) {
+			if _, replaced := v.judgeAddress(i); replaced || v.Own[i].Err == nil || v.reaches(i) {
 				continue
 			}
 		}

@@ -41,7 +41,7 @@ func adviseOnSilence(p *playground.Cluster) string {
 func (v view) forNode(i int, f finding) finding {
 	name := v.Members[i].Name
 	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
-	switch state := v.faults.States[name]; {
+	switch state := v.Faults.States[name]; {
 	case state == "": // it has joined from outside
 	case v.isLost(i) && v.lostMajority():
 		f.Advice = ""
@@ -64,15 +64,15 @@ func (v view) forNode(i int, f finding) finding {
 // isLost reports whether a member is a node of a playground that never votes again. A member that answers is a node
 // from outside, which has taken over the name.
 func (v view) isLost(i int) bool {
-	state := v.faults.States[v.Members[i].Name]
-	return v.own[i].Err != nil && (state == playground.Wiped || state == playground.Diverged)
+	state := v.Faults.States[v.Members[i].Name]
+	return v.Own[i].Err != nil && (state == playground.Wiped || state == playground.Diverged)
 }
 
 // mayListOldVoters reports whether a node of a playground that can still run has got further than the members that
 // answer. That node may know that the lost voters have been replaced.
 func (v view) mayListOldVoters() bool {
 	last := uint64(0)
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		last = max(last, own.Value.LastLogIndex)
 	}
 	isAhead := func(n playground.NodeInfo) bool {
@@ -84,7 +84,7 @@ func (v view) mayListOldVoters() bool {
 // judgeWipedMajority is judgeLostMajority for a playground.
 func (v view) judgeWipedMajority(lost []string) finding {
 	backup, newest := "", uint64(0)
-	for _, own := range v.own {
+	for _, own := range v.Own {
 		if s := own.Value; s.Keys > 0 && s.AppliedIndex > newest && condition.Unapplied(s) == 0 {
 			backup, newest = "`backup FILE -stale -at "+own.Member+"` saves the keys. ", s.AppliedIndex
 		}

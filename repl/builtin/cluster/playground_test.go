@@ -10,7 +10,7 @@ import (
 func TestMembersThatAnswerAreNotLost(t *testing.T) {
 	t.Parallel()
 	v := healthy()
-	v.faults.States = map[string]playground.State{"n2": playground.Wiped, "n3": playground.Wiped}
+	v.Faults.States = map[string]playground.State{"n2": playground.Wiped, "n3": playground.Wiped}
 	if v.lostMajority() {
 		t.Error("the majority is lost, although its members answer")
 	}

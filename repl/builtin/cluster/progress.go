@@ -7,7 +7,6 @@ import (
 
 	"kv/client"
 	"kv/internal/wait"
-	"kv/repl/command"
 	"kv/repl/condition"
 )
 
@@ -33,7 +32,7 @@ func (v *view) awaitProgress(ctx context.Context, members func(context.Context) 
 		for i, m := range v.Members {
 			storedNone := m.LastLogIndex < last && m.LastLogIndex <= before[i].LastLogIndex
 			decided := m.Stalled && watched >= stalledAfter
-			if v.reaches(i) && !v.faults.HoldsAll() && m.Role != client.RoleLeader && storedNone && !decided {
+			if v.reaches(i) && !v.Faults.HoldsAll() && m.Role != client.RoleLeader && storedNone && !decided {
 				undecided = true
 			}
 		}
@@ -50,20 +49,6 @@ func (v *view) awaitProgress(ctx context.Context, members func(context.Context) 
 		default:
 			return // the leader or the members have changed, so there is nothing to compare
 		}
-	}
-}
-
-// askAgain asks the members that have answered for their status once more. A member knows how long a sync takes only
-// once that has ended or has lasted for a while, which is so after awaitProgress.
-func (v *view) askAgain(ctx context.Context, c *client.Client) {
-	var names []string
-	for _, own := range v.own {
-		if own.Err == nil {
-			names = append(names, own.Member)
-		}
-	}
-	for _, now := range command.AskMembers(ctx, names, c.Status) {
-		v.own[slices.Index(v.Names(), now.Member)] = now
 	}
 }
 

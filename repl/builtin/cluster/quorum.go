@@ -13,25 +13,6 @@ import (
 	"kv/repl/print"
 )
 
-// Quorum is how many voters a cluster has, and how many of them can work together. It is zero if
-// that is not known.
-type Quorum struct {
-	Voters    int `json:"voters"`
-	Reachable int `json:"reachable"`
-}
-
-// Needed returns how many voters are a majority.
-func (q Quorum) Needed() int { return condition.Quorum(q).Needed() }
-
-// Majority reports whether the cluster can elect a leader and accept writes.
-func (q Quorum) Majority() bool { return condition.Quorum(q).Majority() }
-
-// Tolerated returns how many more voters may fail before the majority is lost.
-func (q Quorum) Tolerated() int { return condition.Quorum(q).Tolerated() }
-
-// String puts the numbers into words.
-func (q Quorum) String() string { return condition.Quorum(q).String() }
-
 // topology is what a majority depends on. Learners do not count.
 type topology struct {
 	voters []voter
@@ -47,14 +28,14 @@ type voter struct {
 	up   bool
 }
 
-func (t topology) quorum() Quorum {
+func (t topology) quorum() condition.Quorum {
 	var up []string
 	for _, v := range t.voters {
 		if v.up {
 			up = append(up, v.name)
 		}
 	}
-	return Quorum{Voters: len(t.voters), Reachable: len(t.linked.Together(up, len(t.voters), t.leader))}
+	return condition.Quorum{Voters: len(t.voters), Reachable: len(t.linked.Together(up, len(t.voters), t.leader))}
 }
 
 // Change is something that happens to the members or to the network between them.
@@ -110,7 +91,9 @@ func Confirm(ctx context.Context, env *command.Env, change Change) bool {
 }
 
 // QuorumNow returns how many voters can work together now.
-func QuorumNow(ctx context.Context, env *command.Env) Quorum { return topologyOf(ctx, env).quorum() }
+func QuorumNow(ctx context.Context, env *command.Env) condition.Quorum {
+	return topologyOf(ctx, env).quorum()
+}
 
 // topologyWait bounds the look at the cluster. A cluster that does not answer can be changed, too.
 const topologyWait = 500 * time.Millisecond

@@ -166,7 +166,7 @@ func statuses(ctx context.Context, env *command.Env) (any, error) {
 		return nil, err
 	}
 	var all []client.Status
-	for i, own := range v.own {
+	for i, own := range v.Own {
 		if own.Err != nil {
 			env.Note("%s: %s", v.Members[i].Name, print.Describe(own.Err).Error)
 			err = own.Err
@@ -177,7 +177,7 @@ func statuses(ctx context.Context, env *command.Env) (any, error) {
 	switch {
 	case all == nil:
 		return nil, err
-	case v.etcd:
+	case v.Etcd:
 		return rows(all, etcdStatusOf), nil
 	default:
 		return summaries(rows(all, summaryOf)), nil

@@ -5,15 +5,15 @@ import (
 	"strings"
 
 	"kv/proto/fault"
-	"kv/repl/builtin/cluster"
+	"kv/repl/condition"
 	"kv/repl/print"
 )
 
 // done is what all commands that change the playground answer. A person and plain output see no more than this.
 type done struct {
-	Node   string         `json:"node,omitempty"` // that was added
-	Quorum cluster.Quorum `json:"quorum,omitzero"`
-	what   string         // tells a person what happened; may be empty
+	Node   string           `json:"node,omitempty"` // that was added
+	Quorum condition.Quorum `json:"quorum,omitzero"`
+	what   string           // tells a person what happened; may be empty
 }
 
 // Text implements print.Texter.
@@ -123,7 +123,7 @@ type networkChanged struct {
 }
 
 // injected returns the answer of the command that has injected a fault.
-func injected(f fault.Fault, q cluster.Quorum) any {
+func injected(f fault.Fault, q condition.Quorum) any {
 	d := done{Quorum: q, what: describe(f)}
 	switch {
 	case f.Kind == fault.SlowDisk:

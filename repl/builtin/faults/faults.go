@@ -14,6 +14,7 @@ import (
 	"kv/proto/fault"
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
+	"kv/repl/condition"
 
 	"kv/repl/print"
 )
@@ -50,9 +51,9 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 				return nil, err
 			}
 			inject := func() error { return env.Playground.Break(*f) }
-			answer := func(q cluster.Quorum) any { return injected(*f, q) }
+			answer := func(q condition.Quorum) any { return injected(*f, q) }
 			if on == nil {
-				return answer(cluster.Quorum{}), inject()
+				return answer(condition.Quorum{}), inject()
 			}
 			return change(ctx, env, on(env, f), *yes, inject, answer)
 		}

@@ -13,6 +13,7 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
+	"kv/repl/condition"
 
 	"kv/repl/waiting"
 )
@@ -95,7 +96,7 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 					defer waiting.For(ctx, "until each node is "+a.done)()
 					return a.doAll(ctx, env.Playground, names)
 				}
-				return change(ctx, env, forEach(names, cluster.Down), *yes, do, func(q cluster.Quorum) any {
+				return change(ctx, env, forEach(names, cluster.Down), *yes, do, func(q condition.Quorum) any {
 					return acted{Node: strings.Join(args, " "), done: done{Quorum: q, what: a.sentence(names)}, Outcome: a.outcome}
 				})
 			}

@@ -8,6 +8,7 @@ import (
 
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
+	"kv/repl/condition"
 )
 
 // Commands are the commands of this package. All of them need a playground.
@@ -24,7 +25,7 @@ func yesFlag(f *flag.FlagSet) *bool {
 
 // change makes a change with do, and returns the answer for how many voters can work together then. It first asks
 // if the cluster would lose its majority, unless yes is set.
-func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, do func() error, answer func(cluster.Quorum) any) (any, error) {
+func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, do func() error, answer func(condition.Quorum) any) (any, error) {
 	if !yes && !cluster.Confirm(ctx, env, c) {
 		return command.Unchanged, nil
 	}

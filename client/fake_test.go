@@ -341,6 +341,10 @@ func (m *member) answer(ctx context.Context, c *kvv1.Call) *kvv1.Answer {
 		var resp *kvv1.TxnResponse
 		resp, err = through(ctx, m, r.Txn, m.Txn)
 		a.Result = &kvv1.Answer_Txn{Txn: resp}
+	case *kvv1.Call_KeepAlive:
+		var resp *kvv1.KeepAliveLeaseResponse
+		resp, err = through(ctx, m, &kvv1.KeepAliveLeaseRequest{Lease: r.KeepAlive}, m.KeepAliveLease)
+		a.Result = &kvv1.Answer_TtlMs{TtlMs: resp.GetTtlMs()}
 	}
 	if err != nil {
 		a.Result = &kvv1.Answer_Failure{Failure: kverr.ToFailure(err)}

@@ -7,6 +7,7 @@ import (
 
 	"kv/client/internal/etcd"
 	"kv/client/internal/route"
+	"kv/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -61,9 +62,14 @@ type KeepAliveResult struct {
 // KeepAlive renews a lease: it lasts for its whole time again. Errors: ErrLeaseNotFound if it has
 // ended, and those of an unavailable cluster.
 func (c *Client) KeepAlive(ctx context.Context, id LeaseID) (KeepAliveResult, error) {
-	resp, err := invoke[kvv1.KeepAliveLeaseResponse](ctx, c, route.Options{},
-		kvv1.Leases_KeepAliveLease_FullMethodName, &kvv1.KeepAliveLeaseRequest{Lease: uint64(id)})
-	return KeepAliveResult{headerOf(resp.GetHeader()), millis(resp.GetTtlMs())}, err
+	call := mux.NewCall()
+	defer call.Free()
+	call.KeepAlive(uint64(id))
+	if err := c.router.Do(ctx, route.Options{}, call); err != nil {
+		return KeepAliveResult{}, err
+	}
+	resp := call.Response.(*kvv1.KeepAliveLeaseResponse)
+	return KeepAliveResult{headerOf(resp.GetHeader()), millis(resp.GetTtlMs())}, nil
 }
 
 // RevokeResult is the result of Revoke.

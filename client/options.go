@@ -54,9 +54,8 @@ func WithConnectTimeout(d time.Duration) Option {
 	return func(c *config) { c.ConnectTimeout = d }
 }
 
-// WithUnaryCalls sends each Put, Get, Delete and Txn as a unary gRPC call, such as for
-// interceptors. By default they share one stream with each member, which carries several times as
-// many.
+// WithUnaryCalls sends each Put, Get, Delete, Txn and KeepAlive as a unary gRPC call, such as for
+// interceptors. By default they share streams, which carry several times as many.
 func WithUnaryCalls() Option { return func(c *config) { c.UnaryCalls = true } }
 
 // WithDialOptions adds options to every connection, after those of the client.

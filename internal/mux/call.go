@@ -15,9 +15,9 @@ import (
 	"kv/proto/wire"
 )
 
-// Call is a Put, Get, Delete or Txn. There may be hundreds of thousands of them a second, so all
+// Call is a Put, Get, Delete, Txn or KeepAlive. There may be hundreds of thousands of them a second, so all
 // that a call needs is in one piece of memory, which is used again: NewCall returns one, Free takes
-// it back. One of the methods Put, Get, Delete, Txn and Set sets the request.
+// it back. The method of the same name, or Set, sets the request.
 type Call struct {
 	// Cluster is the ID of the cluster that the call is for; members of others refuse it. "" is
 	// any.
@@ -157,7 +157,7 @@ func (c *Call) Get() *kvv1.GetRequest {
 }
 
 // Set makes a PutRequest, a DeleteRequest, a TxnRequest or a KeepAliveLeaseRequest the request of the call. It reports
-// false for any other message. A member before protocol version 4 refuses a KeepAliveLeaseRequest on a stream.
+// false for any other message.
 func (c *Call) Set(write proto.Message) bool {
 	switch r := write.(type) {
 	case *kvv1.PutRequest:
@@ -167,7 +167,7 @@ func (c *Call) Set(write proto.Message) bool {
 	case *kvv1.TxnRequest:
 		c.Txn(r)
 	case *kvv1.KeepAliveLeaseRequest:
-		c.message.Request = &kvv1.Call_KeepAlive{KeepAlive: r.GetLease()}
+		c.KeepAlive(r.GetLease())
 	default:
 		return false
 	}
@@ -179,6 +179,16 @@ func (c *Call) Delete(r *kvv1.DeleteRequest) { c.message.Request = &kvv1.Call_De
 
 // Txn makes the call a Txn.
 func (c *Call) Txn(r *kvv1.TxnRequest) { c.message.Request = &kvv1.Call_Txn{Txn: r} }
+
+// KeepAlive makes the call the renewal of a lease.
+func (c *Call) KeepAlive(lease uint64) { c.message.Request = &kvv1.Call_KeepAlive{KeepAlive: lease} }
+
+// Renews reports whether the call is a KeepAlive. A stream sends its calls in order, so renewals need a Conn of their
+// own: behind large writes, they could wait until their leases have ended.
+func (c *Call) Renews() bool {
+	_, renews := c.message.Request.(*kvv1.Call_KeepAlive)
+	return renews
+}
 
 // finish sets the response from an answer. header is that of all answers in its message; an answer
 // has one of its own if another member has made it.

@@ -1,4 +1,4 @@
-// Package mux sends the Put, Get, Delete and Txn calls of a process to one member over one gRPC
+// Package mux sends the Put, Get, Delete, Txn and KeepAlive calls of a process to one member over one gRPC
 // stream. Calls that wait at the same time travel in one message, which costs a fraction of a unary
 // call for each. Package client and the forwarding of package node share it; programs use package client.
 package mux

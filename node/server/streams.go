@@ -14,7 +14,6 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -57,9 +56,8 @@ type leaderStream struct {
 func (l *leaderStreams) send(ctx context.Context, leader consensus.Server, method string, req, resp proto.Message) (sent bool, err error) {
 	call := mux.NewCall()
 	defer call.Free()
-	_, renews := req.(*kvv1.KeepAliveLeaseRequest)
 	if call.Set(req) {
-		key := streamKey{leader, l.consensus.Term(), auth.CallerOf(ctx).ID(), renews}
+		key := streamKey{leader, l.consensus.Term(), auth.CallerOf(ctx).ID(), call.Renews()}
 		s, conn := l.acquire(ctx, key)
 		defer l.release(key, s)
 		if conn != nil {

@@ -29,10 +29,13 @@ func (r *Router) askOnce(ctx context.Context) bool {
 	return r.members.clusterID() != ""
 }
 
-// calls returns what sends a Put, Get, Delete or Txn over a connection. etcd has no stream for them.
-func (r *Router) calls(c *conn) *mux.Conn {
-	if r.cfg.Etcd.Has(c.address) {
+// calls returns what sends a call over a connection. etcd has no stream for calls.
+func (r *Router) calls(c *conn, call *mux.Call) *mux.Conn {
+	switch {
+	case r.cfg.Etcd.Has(c.address):
 		return mux.New(c.grpc, true)
+	case call.Renews():
+		return c.renewals
 	}
 	return c.mux
 }

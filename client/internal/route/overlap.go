@@ -191,7 +191,7 @@ func (r *Router) sendCall(ctx context.Context, c *conn, q *request, patience tim
 	if call.Cluster, call.Obsolete, e = r.bounds(q); e != nil {
 		return c.reply(nil, false, e), nil
 	}
-	rest, sent, err := r.calls(c).Start(ctx, patience, q.timeout(), call)
+	rest, sent, err := r.calls(c, call).Start(ctx, patience, q.timeout(), call)
 	if rest == nil {
 		return c.callReply(call, sent, err), nil
 	}

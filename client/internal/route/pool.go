@@ -49,12 +49,13 @@ type pool struct {
 
 // conn is the connection to one address.
 type conn struct {
-	address string
-	grpc    *grpc.ClientConn
-	mux     *mux.Conn
-	dialer  *dial.Dialer
-	created time.Time
-	checked atomic.Bool // see version.go
+	address  string
+	grpc     *grpc.ClientConn
+	mux      *mux.Conn
+	renewals *mux.Conn // see mux.Call.Renews
+	dialer   *dial.Dialer
+	created  time.Time
+	checked  atomic.Bool // see version.go
 	// keyVersion is that of the pool when the connection was created.
 	keyVersion uint64
 }
@@ -95,6 +96,7 @@ func (p *pool) close() {
 func (c *conn) close() {
 	_ = c.grpc.Close() // the only error is that it was closed before
 	c.mux.Close()
+	c.renewals.Close()
 }
 
 func newConn(address string, cfg *Config) (*conn, error) {
@@ -124,7 +126,10 @@ func newConn(address string, cfg *Config) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{address: address, grpc: cc, mux: mux.New(cc, cfg.UnaryCalls), dialer: d, created: time.Now()}, nil
+	return &conn{
+		address: address, grpc: cc, dialer: d, created: time.Now(),
+		mux: mux.New(cc, cfg.UnaryCalls), renewals: mux.New(cc, cfg.UnaryCalls),
+	}, nil
 }
 
 // redial dials again now if the last dial has failed. Until its back-off is over, gRPC would return

@@ -26,16 +26,15 @@ func catchUps(ctx context.Context, cfg *config, s *setup, r *results) error {
 	limit := max(catchUpLimit*need, 30*time.Second)
 	what := fmt.Sprintf("%s, catching up on %g MB at %g Mbit/s", roundTripText(s.roundTrip), float64(cfg.missed*missedValueBytes)/1e6, cfg.mbits)
 	for i := range cfg.catchUps {
-		for _, sys := range inTurn(replicatedOf(s.systems), i) {
+		for _, sys := range inTurn(s.systems, i) {
 			d, err := catchUp(ctx, cfg, s.network, sys, rate, limit)
 			if err != nil {
-				return fmt.Errorf("%s: %w", sys.name(), err)
+				return fmt.Errorf("%s: %w", sys.name, err)
 			}
 			if d >= limit {
-				r.Notes = append(r.Notes, fmt.Sprintf("%s, %s: not done after %.0f s, which is what the tables count", sys.name(), what, limit.Seconds()))
+				r.Notes = append(r.Notes, fmt.Sprintf("%s, %s: not done after %.0f s, which is what the tables count", sys.name, what, limit.Seconds()))
 			}
-			r.addRecovery(what+", s", sys.name(), d.Seconds())
-			r.addRecovery(what+", times what the bytes need", sys.name(), d.Seconds()/need.Seconds())
+			r.addRecovery(what+", s", sys.name, d.Seconds())
 		}
 	}
 	return nil
@@ -43,24 +42,24 @@ func catchUps(ctx context.Context, cfg *config, s *setup, r *results) error {
 
 // catchUp kills a follower, writes, throttles the network, and starts the follower again. It returns the time from
 // then until the follower has the last value, or limit.
-func catchUp(ctx context.Context, cfg *config, n *network, s replicated, rate int64, limit time.Duration) (time.Duration, error) {
-	targets, closeAll, err := s.connect(ctx, 1, ownClient)
+func catchUp(ctx context.Context, cfg *config, n *network, s *system, rate int64, limit time.Duration) (time.Duration, error) {
+	target, conn, err := s.connect(ctx, ownClient)
 	if err != nil {
 		return 0, err
 	}
-	defer closeAll()
-	leader, err := settledLeader(ctx, cfg, s, targets[0])
+	defer conn.Close()
+	sc, err := newScene(ctx, cfg, s)
+	defer sc.close()
 	if err != nil {
 		return 0, err
 	}
-	i := (leader + 1) % len(s.processes())
-	follower := s.processes()[i]
+	follower := sc.followers[0]
 	follower.kill()
 	op := load.Op{Kind: load.Put, Value: make([]byte, missedValueBytes)}
 	for range cfg.missed {
 		op.Key = keyPrefix + rand.Text()
 		rand.Read(op.Value)
-		if _, err := targets[0](ctx, op); err != nil {
+		if _, err := target(ctx, op); err != nil {
 			return 0, err
 		}
 	}
@@ -73,7 +72,7 @@ func catchUp(ctx context.Context, cfg *config, n *network, s replicated, rate in
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err = await(limited, s.processes(), func(ctx context.Context) error { return has(ctx, s.endpoints()[i], op.Key) })
+	err = await(limited, s.members, func(ctx context.Context) error { return has(ctx, sc.others[0], op.Key) })
 	took := min(time.Since(began), limit)
 	if err != nil && took < limit {
 		return 0, err
@@ -81,7 +80,7 @@ func catchUp(ctx context.Context, cfg *config, n *network, s replicated, rate in
 	if err := n.throttle(0); err != nil {
 		return 0, err
 	}
-	return took, await(ctx, s.processes(), s.recovered)
+	return took, await(ctx, s.members, s.recovered)
 }
 
 // has returns nil if a member's own copy of the data has a key.

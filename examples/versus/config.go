@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,33 +13,34 @@ import (
 
 // config has the values of the flags.
 type config struct {
-	dir               string
-	kvBinary          string
-	oldBinary         string
-	only              string
-	systems           string
-	roundTrips        string
-	points            string
-	unaryPoints       string
-	workloads         string
-	restartMB         int
-	pairs             int
-	duration          time.Duration
-	warmup            time.Duration
-	keys              int
-	valueBytes        int
-	perConnection     int
-	etcdPerConnection int
-	failover          int
-	frozen            int
-	catchUps          int
-	missed            int
-	mbits             float64
-	faultRoundTrips   string
-	settle            time.Duration
-	format            string
-	slowFor           time.Duration  // how long the leader of slow-leader is slow; it has no flag
-	slowElections     []slowElection // the cases of slow-election; it has no flag
+	dir             string
+	kvBinary        string
+	oldBinary       string
+	etcdctl         string
+	rows            string
+	scale           float64
+	keyFormat       string
+	only            string
+	systems         string
+	roundTrips      string
+	points          string
+	etcd            string
+	workloads       string
+	restartMB       int
+	pairs           int
+	duration        time.Duration
+	warmup          time.Duration
+	keys            int
+	valueBytes      int
+	failover        int
+	frozen          int
+	catchUps        int
+	missed          int
+	mbits           float64
+	faultRoundTrips string
+	settle          time.Duration
+	slowFor         time.Duration  // how long the leader of slow-leader is slow; it has no flag
+	slowElections   []slowElection // the cases of slow-election; it has no flag
 }
 
 func (c *config) define(f *flag.FlagSet) {
@@ -46,21 +48,24 @@ func (c *config) define(f *flag.FlagSet) {
 	f.StringVar(&c.dir, "dir", os.TempDir(), "put the data into this `DIRECTORY`, whose disk is measured")
 	f.StringVar(&c.kvBinary, "kv", "", "run this `PROGRAM` as kv (default: build it)")
 	f.StringVar(&c.oldBinary, "old", "", "run this `PROGRAM`, another kv, as the systems old and control")
-	f.StringVar(&c.only, "only", "all", "measure these `GROUPS`: all, or some of "+strings.Join(groupNames, ","))
+	f.StringVar(&c.only, "only", "all",
+		"measure these `GROUPS`: all but width, or some of "+strings.Join(groupNames, ","))
 	f.StringVar(&c.systems, "systems", "all", "measure these `SYSTEMS`: all that are there, or some of "+strings.Join(systemNames, ","))
 	f.StringVar(&c.roundTrips, "rtt", "0,2ms,20ms", "measure the points with these round trip `TIMES` between members; 0 is loopback")
 	f.StringVar(&c.points, "points", "put=1,put=16,put=256,get=1,get=16,get=256", "`OPERATION=CLIENTS,…` to measure; gets are linearizable")
-	f.StringVar(&c.unaryPoints, "unary-points", "put=256,get=256", "unary: `OPERATION=CLIENTS,…` to measure, with a gRPC call for each operation")
+	f.StringVar(&c.etcd, "etcd", "", "run this `PROGRAM` as etcd (default: build it)")
 	f.StringVar(&c.workloads, "workloads", "all",
 		"workloads: measure these `NAMES`: all, or some of "+strings.Join(workloadNames(), ","))
+	f.StringVar(&c.etcdctl, "etcdctl", "", "width: run this `PROGRAM` as etcdctl (default: build it)")
+	f.StringVar(&c.rows, "rows", "", "width: measure the rows whose names match this `REGEXP`")
+	f.Float64Var(&c.scale, "scale", 1, "width: multiply the size of each row by `FACTOR`")
+	f.StringVar(&c.keyFormat, "key-format", "%014d", "width: make a key of k/ and its number in this `FORMAT`")
 	f.IntVar(&c.restartMB, "restart-mb", 500, "restart: put `N` MB into each system first")
 	f.IntVar(&c.pairs, "pairs", 3, "measure each point `N` times on each system, in turn")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "measure a point for this `TIME`")
 	f.DurationVar(&c.warmup, "warmup", 500*time.Millisecond, "run for this `TIME` before measuring a point")
 	f.IntVar(&c.keys, "keys", 100_000, "put `N` keys of 16 bytes first")
 	f.IntVar(&c.valueBytes, "value-bytes", 256, "use random values of `N` bytes")
-	f.IntVar(&c.perConnection, "per-connection", 0, "let `N` clients share a connection to kv; 0: all, as in one program")
-	f.IntVar(&c.etcdPerConnection, "etcd-per-connection", 0, "let `N` clients share a connection to etcd; 0: all")
 	f.IntVar(&c.failover, "failover", 11, "failover: kill the leader of each system `N` times")
 	f.IntVar(&c.frozen, "frozen", 15, "frozen: freeze the leader of each system `N` times; its own client takes part in the first 3")
 	f.IntVar(&c.catchUps, "catch-ups", 1, "catch-up: let a follower of each system catch up `N` times")
@@ -68,7 +73,6 @@ func (c *config) define(f *flag.FlagSet) {
 	f.Float64Var(&c.mbits, "mbits", 5, "catch-up: limit the links to `N` Mbit/s")
 	f.StringVar(&c.faultRoundTrips, "fault-rtt", "20ms", "failover, frozen, catch-up: measure with these round trip `TIMES` between members")
 	f.DurationVar(&c.settle, "settle", time.Second, "failover, frozen, catch-up: leave a system alone for this `TIME` before")
-	f.StringVar(&c.format, "o", "text", "write the results as `text|markdown|json`")
 }
 
 // plan is what to measure.
@@ -77,20 +81,21 @@ type plan struct {
 	systems                     []string
 	workloads                   []string
 	points                      []point
+	rows                        []row
 	roundTrips, faultRoundTrips []time.Duration
 }
 
 // check returns the plan that the flags describe, or an error if they are wrong.
 func (c *config) check() (*plan, error) {
 	switch {
-	case formats[c.format] == nil:
-		return nil, fmt.Errorf("-o is %q: give text, markdown or json", c.format)
-	case c.perConnection < 0 || c.etcdPerConnection < 0:
-		return nil, fmt.Errorf("-per-connection is %d and -etcd-per-connection %d: give 0 or more", c.perConnection, c.etcdPerConnection)
 	case min(c.pairs, c.failover, c.frozen, c.catchUps) < 0:
 		return nil, fmt.Errorf("-pairs is %d, -failover %d, -frozen %d and -catch-ups %d: give 0 or more", c.pairs, c.failover, c.frozen, c.catchUps)
 	case c.restartMB < 1:
 		return nil, fmt.Errorf("-restart-mb is %d: give 1 or more", c.restartMB)
+	case !(c.scale > 0 && c.scale <= 100):
+		return nil, fmt.Errorf("-scale is %g: give more than 0, and at most 100", c.scale)
+	case strings.Contains(keyOf(c.keyFormat, 1), "%!") || strings.ContainsAny(c.keyFormat, `,"$\`):
+		return nil, fmt.Errorf(`-key-format is %s: give a text with one %%d or %%x, and without , " $ \`, c.keyFormat)
 	case c.duration <= 0:
 		return nil, fmt.Errorf("-duration is %s: give more than 0", c.duration)
 	case c.missed < 1 || !(c.mbits >= 0.1 && c.mbits <= 1e6):
@@ -107,6 +112,11 @@ func (c *config) check() (*plan, error) {
 	if p.workloads, err = choose("-workloads", c.workloads, workloadNames()); err != nil {
 		return nil, err
 	}
+	if c.only != "all" && slices.Contains(p.groups, widthGroup) {
+		if p.rows, err = chooseRows(c.rows); err != nil {
+			return nil, err
+		}
+	}
 	if c.oldBinary == "" {
 		all := len(p.systems)
 		p.systems = slices.DeleteFunc(slices.Clone(p.systems), func(s string) bool { return s == "old" || s == "control" })
@@ -114,13 +124,8 @@ func (c *config) check() (*plan, error) {
 			return nil, errors.New("the systems old and control need a program: give -old PROGRAM")
 		}
 	}
-	// In this order, the points that share a run of etcd are measured right before and after it.
-	for _, via := range []access{ownClient, etcdAtLeader, unaryCalls, etcdAtAll} {
-		list := c.points
-		if via == unaryCalls {
-			list = c.unaryPoints
-		}
-		points, err := parsePoints(list, via)
+	for _, via := range []access{ownClient, etcdAtLeader, etcdAtAll} {
+		points, err := parsePoints(c.points, via)
 		if err != nil {
 			return nil, err
 		}
@@ -133,6 +138,19 @@ func (c *config) check() (*plan, error) {
 	}
 	p.faultRoundTrips, err = parseRoundTrips("-fault-rtt", c.faultRoundTrips)
 	return &p, err
+}
+
+// chooseRows returns the rows whose names match a regular expression.
+func chooseRows(pattern string) ([]row, error) {
+	wanted, err := regexp.Compile(pattern)
+	if err != nil {
+		return nil, fmt.Errorf("-rows: %w", err)
+	}
+	rows := slices.DeleteFunc(allRows(), func(w row) bool { return !wanted.MatchString(w.kv) })
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("-rows is %q, which matches no row in rows.go and calls.go", pattern)
+	}
+	return rows, nil
 }
 
 // parseRoundTrips reads 0,2ms.

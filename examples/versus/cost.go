@@ -17,13 +17,13 @@ const workloadConnections = 8
 // clients are the connections of a workload to a cluster.
 type clients struct {
 	workload
-	cluster   *cluster
+	cluster   *system
 	endpoints []string
 	conns     []*clientv3.Client
 }
 
 // connectWorkload returns clients that the caller must close, also after an error.
-func connectWorkload(ctx context.Context, to *cluster, w workload) (*clients, error) {
+func connectWorkload(ctx context.Context, to *system, w workload) (*clients, error) {
 	c := &clients{workload: w, cluster: to, endpoints: to.addresses}
 	if w.atLeader {
 		i, err := to.leader(ctx)
@@ -42,7 +42,11 @@ func connectWorkload(ctx context.Context, to *cluster, w workload) (*clients, er
 	return c, nil
 }
 
-func (c *clients) close() { closers(c.conns)() }
+func (c *clients) close() {
+	for _, conn := range c.conns {
+		conn.Close()
+	}
+}
 
 // of returns the connection for an operation.
 func (c *clients) of(op load.Op) *clientv3.Client { return c.conns[op.Client%len(c.conns)] }
@@ -78,8 +82,8 @@ func (c *clients) forEachKey(ctx context.Context, do load.Target) error {
 }
 
 // fill puts all keys of a workload.
-func fill(ctx context.Context, to *cluster, w workload) error {
-	say("preload %d keys into %s", w.keys, to.title)
+func fill(ctx context.Context, to *system, w workload) error {
+	say("preload %d keys into %s", w.keys, to.name)
 	c, err := connectWorkload(ctx, to, w)
 	defer c.close()
 	if err != nil {
@@ -91,21 +95,21 @@ func fill(ctx context.Context, to *cluster, w workload) error {
 
 // measureWorkload measures the systems with a workload, in turn.
 func measureWorkload(ctx context.Context, cfg *config, s *setup, w workload, r *results) error {
-	for _, sys := range replicatedOf(s.systems) {
+	for _, sys := range s.systems {
 		if !w.preload {
 			break
 		}
-		if err := fill(ctx, sys.common(), w); err != nil {
-			return fmt.Errorf("%s: %w", sys.name(), err)
+		if err := fill(ctx, sys, w); err != nil {
+			return fmt.Errorf("%s: %w", sys.name, err)
 		}
 	}
 	for pair := range cfg.pairs {
-		for _, sys := range inTurn(replicatedOf(s.systems), pair) {
+		for _, sys := range inTurn(s.systems, pair) {
 			m, err := runWorkload(ctx, cfg, sys, w)
 			if err != nil || ctx.Err() != nil {
-				return fmt.Errorf("%s: %w", sys.name(), cmp.Or(err, ctx.Err()))
+				return fmt.Errorf("%s: %w", sys.name, cmp.Or(err, ctx.Err()))
 			}
-			say("%-50s %d/%d %-7s %s", w.name, pair+1, cfg.pairs, sys.name(), m.outcome)
+			say("%-50s %d/%d %-7s %s", w.name, pair+1, cfg.pairs, sys.name, m.outcome)
 			m.condition, m.Pair = condition{Access: workloadsGroup, Point: w.name}, pair+1
 			r.Workloads = append(r.Workloads, m)
 		}
@@ -113,8 +117,8 @@ func measureWorkload(ctx context.Context, cfg *config, s *setup, w workload, r *
 	return nil
 }
 
-func runWorkload(ctx context.Context, cfg *config, s replicated, w workload) (measurement, error) {
-	c, err := connectWorkload(ctx, s.common(), w)
+func runWorkload(ctx context.Context, cfg *config, s *system, w workload) (measurement, error) {
+	c, err := connectWorkload(ctx, s, w)
 	defer c.close()
 	if err != nil {
 		return measurement{}, err
@@ -133,14 +137,13 @@ func runWorkload(ctx context.Context, cfg *config, s replicated, w workload) (me
 // costTable shows the processor time of each workload. Its ratios are inverted, so that more is better for kv, as in
 // the tables of operations a second.
 func (r *results) costTable() *table {
-	systems := withoutRedis(r.Systems)
-	t := newInverseTable("processor µs of all servers for an operation, with TLS", systems)
+	t := newInverseTable("processor µs of all servers for an operation, with TLS", r.Systems)
 	for _, name := range workloadNames() {
-		t.add(name, "%.0f", systems, func(system string) map[int]float64 {
+		t.add(name, "%.0f", r.Systems, func(system string) map[int]float64 {
 			values := map[int]float64{}
 			for _, m := range r.Workloads {
-				if m.System == system && m.Point == name && m.CPU != nil {
-					values[m.Pair] = *m.CPU * 1000
+				if m.System == system && m.Point == name && m.CPU > 0 {
+					values[m.Pair] = m.CPU
 				}
 			}
 			return values

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -22,38 +24,38 @@ import (
 // opTimeout bounds one operation on any system.
 const opTimeout = 5 * time.Second
 
-// etcdSystem is three members of etcd. Each is this program, started with memberCommand.
-type etcdSystem struct{ cluster }
+// etcdQuota replaces the default of 2 GiB, which a long run would fill: etcd does not compact its history by itself.
+const etcdQuota = 8 << 30
 
-func (s *etcdSystem) start(ctx context.Context, dir string) error {
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	ports, err := s.choosePorts()
-	if err != nil {
-		return err
-	}
-	var names, peers []string
+// startEtcd starts the members. All other settings are etcd's defaults, which sync every write.
+func (s *system) startEtcd(ctx context.Context, dir string, ports []port) error {
+	var peers []string
 	for i, port := range ports {
-		names = append(names, fmt.Sprintf("e%d", i+1))
-		peers = append(peers, names[i]+"="+s.url(port.advertise))
+		peers = append(peers, fmt.Sprintf("e%d=%s", i+1, s.url(port.advertise)))
 	}
-	for i, name := range names {
-		args := []string{memberCommand, name, filepath.Join(dir, name),
-			s.url(s.addresses[i]), s.url(ports[i].listen), s.url(ports[i].advertise), strings.Join(peers, ",")}
+	for i, port := range ports {
+		name := fmt.Sprint("e", i+1)
+		data, address := filepath.Join(dir, name), s.url(s.addresses[i])
+		settings := map[string]any{
+			"name": name, "data-dir": data, "initial-cluster": strings.Join(peers, ","),
+			"listen-client-urls": address, "advertise-client-urls": address,
+			"listen-peer-urls": s.url(port.listen), "initial-advertise-peer-urls": s.url(port.advertise),
+			"log-level": "error", "quota-backend-bytes": etcdQuota,
+		}
 		if s.ca != nil {
 			if _, err := s.ca.issue(pki.Member, name); err != nil {
 				return err
 			}
 			ca, cert, key := s.ca.files(name)
-			args = append(args, ca, cert, key)
+			files := map[string]any{"trusted-ca-file": ca, "cert-file": cert, "key-file": key, "client-cert-auth": true}
+			settings["client-transport-security"], settings["peer-transport-security"] = files, files
 		}
-		p := &process{name: name, log: filepath.Join(dir, name+".log"), port: ports[i], command: func() *exec.Cmd {
-			return exec.Command(self, args...)
+		file, _ := json.Marshal(settings) // never fails for these types
+		p := &process{name: name, log: data + ".log", port: port, command: func() *exec.Cmd {
+			return exec.Command(s.program, "--config-file", data+".json")
 		}}
 		s.members = append(s.members, p)
-		if err := p.start(); err != nil {
+		if err := cmp.Or(os.WriteFile(data+".json", file, 0o600), p.start()); err != nil {
 			return err
 		}
 	}
@@ -62,22 +64,6 @@ func (s *etcdSystem) start(ctx context.Context, dir string) error {
 
 func dialEtcd(endpoints ...string) (*clientv3.Client, error) {
 	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: opTimeout, Logger: zap.NewNop()})
-}
-
-func (s *etcdSystem) connect(ctx context.Context, clients int, via access) ([]load.Target, func(), error) {
-	return s.connectEtcd(ctx, clients, via == etcdAtAll)
-}
-
-func (s *etcdSystem) everywhere(ctx context.Context) ([]load.Target, func(), error) {
-	return s.connect(ctx, 1, etcdAtAll)
-}
-
-// counterpart compares kv's own client with etcd where it is fastest.
-func (s *etcdSystem) counterpart(via access) (access, bool) {
-	if via == etcdAtAll {
-		return via, true
-	}
-	return etcdAtLeader, true
 }
 
 type etcdTarget struct{ c *clientv3.Client }

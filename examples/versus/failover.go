@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -51,17 +49,14 @@ type leaderFault struct {
 func failovers(ctx context.Context, cfg *config, s *setup, r *results, n int, f leaderFault) error {
 	what := roundTripText(s.roundTrip) + ", " + f.name
 	for i := range n {
-		for _, sys := range inTurn(replicatedOf(s.systems), i) {
+		for _, sys := range inTurn(s.systems, i) {
 			others, own, err := failover(ctx, cfg, sys, f, i < f.withOwnClient)
 			if err != nil {
-				return fmt.Errorf("%s of %s: %w", f.name, sys.name(), err)
+				return fmt.Errorf("%s of %s: %w", f.name, sys.name, err)
 			}
-			r.addRecovery(what+": next put at the other members, s", sys.name(), others.Seconds())
+			r.addRecovery(what+": next put at the other members, s", sys.name, others.Seconds())
 			if i < f.withOwnClient {
-				r.addRecovery(what+": next put of a client of all members, s", sys.name(), own.Seconds())
-			}
-			if f.name == killedLeader {
-				r.Failovers[sys.name()] = append(r.Failovers[sys.name()], own.Seconds())
+				r.addRecovery(what+": next put of a client of all members, s", sys.name, own.Seconds())
 			}
 		}
 	}
@@ -71,36 +66,27 @@ func failovers(ctx context.Context, cfg *config, s *setup, r *results, n int, f 
 // failover returns how long it takes from a fault of the leader until a put is confirmed that was sent after it. Etcd's
 // client at the other members shows when the cluster has recovered, and the system's own client, which knows all
 // members, when a program notices. Then failover brings the member back.
-func failover(ctx context.Context, cfg *config, s replicated, f leaderFault, withOwnClient bool) (others, own time.Duration, err error) {
-	targets, closeAll, err := s.everywhere(ctx)
+func failover(ctx context.Context, cfg *config, s *system, f leaderFault, withOwnClient bool) (others, own time.Duration, err error) {
+	sc, err := newScene(ctx, cfg, s)
+	defer sc.close()
 	if err != nil {
 		return 0, 0, err
 	}
-	defer closeAll()
-	i, err := settledLeader(ctx, cfg, s, targets[0])
-	if err != nil {
-		return 0, 0, err
-	}
-	atOthers, err := dialEtcd(slices.Delete(slices.Clone(s.endpoints()), i, i+1)...)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer atOthers.Close()
-	leader, began := s.processes()[i], time.Now()
+	leader, began := sc.leader, time.Now()
 	if err := f.begin(leader); err != nil {
 		return 0, 0, err
 	}
 	var both sync.WaitGroup
 	var errs [2]error
-	both.Go(func() { others, errs[0] = untilConfirmed(ctx, etcdTarget{atOthers}.do, began, probeEvery) })
+	both.Go(func() { others, errs[0] = untilConfirmed(ctx, sc.atOthers.do, began, probeEvery) })
 	if withOwnClient {
-		both.Go(func() { own, errs[1] = untilConfirmed(ctx, targets[0], began, probeEvery) })
+		both.Go(func() { own, errs[1] = untilConfirmed(ctx, sc.own, began, probeEvery) })
 	}
 	both.Wait()
 	if err := errors.Join(errs[0], errs[1], f.end(leader)); err != nil {
 		return 0, 0, err
 	}
-	return others, own, await(ctx, s.processes(), s.recovered)
+	return others, own, await(ctx, s.members, s.recovered)
 }
 
 func probe(i int) load.Op {
@@ -137,22 +123,5 @@ func untilConfirmed(ctx context.Context, t load.Target, killed time.Time, every 
 			}
 			return 0, err
 		}
-	}
-}
-
-// settledLeader returns the index of the leader after the target works and the system was left alone for a while. The
-// while varies, so that faults do not keep step with the system's timers.
-func settledLeader(ctx context.Context, cfg *config, s replicated, t load.Target) (int, error) {
-	if err := await(ctx, s.processes(), func(ctx context.Context) error {
-		_, err := t(ctx, probe(0))
-		return err
-	}); err != nil {
-		return 0, err
-	}
-	select {
-	case <-time.After(cfg.settle + rand.N(200*time.Millisecond)):
-		return s.leader(ctx)
-	case <-ctx.Done():
-		return 0, ctx.Err()
 	}
 }

@@ -1,28 +1,7 @@
 // Command versus compares kv with etcd: three members of each run as processes on this
 // machine, with their data on the same disk. Both confirm a write once a majority has
 // synced it. They get the same load in turn, so that other work on the machine slows both
-// down. If a redis-server is on the PATH, one that syncs every write is measured, too, to
-// show what a single process can do without consensus.
-//
-// The flag -only selects what to measure:
-//
-//	stream         operations a second, latency, processor time; all clients of kv share a stream
-//	unary          the same with a gRPC call for each operation, as in other languages
-//	etcd-leader    the same with etcd's client for both systems, at the leader
-//	etcd-all       the same at all members
-//	workloads      processor time of the servers for what programs for etcd do, with TLS
-//	restart        the time that a follower with much data needs from its start to its first read, with TLS
-//	failover       the time from kill -9 of the leader to the next confirmed put
-//	frozen         the same from SIGSTOP
-//	catch-up       the time that a follower on a slow link needs for what it has missed
-//	slow-leader    failed puts and the longest wait while strace delays the syncs of the leader
-//	slow-election  the time from the kill of the leader to the next put, while strace delays syncs
-//
-// Proxies between the members add the round trips of -rtt and -fault-rtt. Clients have no delay.
-//
-// For example:
-//
-//	cd examples/versus && go run . -only stream -o markdown
+// down. README.md describes the groups of measurements, which the flag -only selects.
 package main
 
 import (
@@ -31,11 +10,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -54,16 +34,19 @@ func main() {
 	}
 }
 
-// runAsChild does not return if this program has started itself, as a member of etcd or as the network.
+// runAsChild does not return if this program has started itself, as the network or as a client.
 func runAsChild() {
 	if len(os.Args) < 2 {
 		return
 	}
 	switch os.Args[1] {
-	case memberCommand:
-		os.Exit(runMember(os.Args[2:]))
 	case networkCommand:
 		os.Exit(runNetwork())
+	case callCommand:
+		if err := runCall(os.Args[2] == "etcd", strings.Join(os.Args[3:], " ")); err != nil {
+			log.Fatal(err)
+		}
+		os.Exit(0)
 	}
 }
 
@@ -78,20 +61,15 @@ func run(ctx context.Context, cfg *config, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if !hasRedis() {
-		p.systems = withoutRedis(p.systems)
-	}
-	if slices.Contains(p.systems, "kv") {
-		if err := buildKV(ctx, cfg, dir); err != nil {
-			return err
-		}
+	if err := buildPrograms(ctx, cfg, p, dir); err != nil {
+		return err
 	}
 	r := newResults(cfg, p.systems, memoryDisk(dir))
 	err = measureGroups(ctx, cfg, p, filepath.Join(dir, "data"), r)
 	if ctx.Err() != nil {
 		r.Interrupted, err = true, nil
 	}
-	return errors.Join(err, formats[cfg.format](r, out))
+	return errors.Join(err, r.write(out), errors.Join(r.Failures...))
 }
 
 // say reports progress on standard error.

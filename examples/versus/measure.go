@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -51,11 +50,11 @@ func parsePoints(s string, via access) ([]point, error) {
 }
 
 // preload puts all keys of a load into a system.
-func preload(ctx context.Context, s system, c load.Config) error {
-	say("preload %d keys into %s", c.Keys, s.name())
+func preload(ctx context.Context, s *system, c load.Config) error {
+	say("preload %d keys into %s", c.Keys, s.name)
 	c.Mix, c.Preload, c.Warmup, c.Duration = load.Only(load.Get), true, 0, 100*time.Millisecond
 	if _, err := runOn(ctx, s, ownClient, c); err != nil {
-		return fmt.Errorf("preload %s: %w", s.name(), err)
+		return fmt.Errorf("preload %s: %w", s.name, err)
 	}
 	return ctx.Err()
 }
@@ -85,24 +84,21 @@ func measureAll(ctx context.Context, cfg *config, s *setup, points []point, r *r
 // measurePair measures each system once at each of some points that differ only in their access.
 func measurePair(ctx context.Context, cfg *config, s *setup, points []point, pair int, r *results) error {
 	type run struct {
-		system
+		*system
 		via access
 	}
 	done := map[run]measurement{}
 	for _, p := range points {
 		c := condition{RoundTrip: milliseconds(s.roundTrip), Access: p.via, Point: p.String()}
 		for _, sys := range inTurn(s.systems, pair) {
-			via, ok := sys.counterpart(p.via)
-			if !ok {
-				continue
-			}
+			via := sys.counterpart(p.via)
 			m, ok := done[run{sys, via}]
 			if !ok {
 				var err error
 				if m, err = measure(ctx, cfg, sys, point{p.kind, p.clients, via}); err != nil || ctx.Err() != nil {
-					return fmt.Errorf("%s, %s: %w", sys.name(), c, cmp.Or(err, ctx.Err()))
+					return fmt.Errorf("%s, %s: %w", sys.name, c, cmp.Or(err, ctx.Err()))
 				}
-				say("%-50s %d/%d %-7s %s", c, pair+1, cfg.pairs, sys.name(), m.outcome)
+				say("%-50s %d/%d %-7s %s", c, pair+1, cfg.pairs, sys.name, m.outcome)
 				done[run{sys, via}] = m
 			}
 			m.condition, m.Pair = c, pair+1
@@ -121,66 +117,30 @@ func loadOf(cfg *config, p point) load.Config {
 }
 
 // runOn runs a load on a system.
-func runOn(ctx context.Context, s system, via access, c load.Config) (load.Report, error) {
-	targets, closeAll, err := s.connect(ctx, c.Clients, via)
+func runOn(ctx context.Context, s *system, via access, c load.Config) (load.Report, error) {
+	target, conn, err := s.connect(ctx, via)
 	if err != nil {
 		return load.Report{}, err
 	}
-	defer closeAll()
-	c.Targets = targets
+	defer conn.Close()
+	c.Targets = []load.Target{target}
 	debug.FreeOSMemory() // collect the garbage of the last run before this one
 	return load.Run(ctx, c)
 }
 
-// connections returns the number of connections if perConnection clients share one; 0 is all.
-func connections(clients, perConnection int) int {
-	if perConnection < 1 {
-		return 1
-	}
-	return (clients + perConnection - 1) / perConnection
-}
-
 // measure measures one system at one point once.
-func measure(ctx context.Context, cfg *config, s system, p point) (measurement, error) {
+func measure(ctx context.Context, cfg *config, s *system, p point) (measurement, error) {
 	return timed(s, loadOf(cfg, p), func(c load.Config) (load.Report, error) { return runOn(ctx, s, p.via, c) })
 }
 
-// timed runs a load, and measures the processor time of a system and of this program meanwhile.
-func timed(s system, c load.Config, run func(load.Config) (load.Report, error)) (measurement, error) {
-	servers := stopwatch{read: func() (time.Duration, bool) { return cpu(s.processes()) }}
-	client := stopwatch{read: func() (time.Duration, bool) { return cpuOf(os.Getpid()) }}
-	c.AtStart = func() { servers.start(); client.start() }
-	c.AtEnd = func() { servers.end(); client.end() }
+// timed runs a load, and measures the processor time of a system meanwhile.
+func timed(s *system, c load.Config, run func(load.Config) (load.Report, error)) (measurement, error) {
+	var before, after time.Duration
+	c.AtStart, c.AtEnd = func() { before = s.cpu() }, func() { after = s.cpu() }
 	report, err := run(c)
-	if err != nil {
-		return measurement{}, err
+	m := measurement{System: s.name, outcome: outcomeOf(report)}
+	if report.All.OK > 0 {
+		m.CPU = (after - before).Seconds() * 1e6 / float64(report.All.OK)
 	}
-	ok := report.All.OK
-	return measurement{
-		System: s.name(), outcome: outcomeOf(report),
-		CPU: servers.perThousand(ok), ClientCPU: client.perThousand(ok),
-	}, nil
-}
-
-// stopwatch measures processor time.
-type stopwatch struct {
-	read     func() (time.Duration, bool) // false if it is not known
-	from, to time.Duration
-	known    bool
-}
-
-func (w *stopwatch) start() { w.from, w.known = w.read() }
-
-func (w *stopwatch) end() {
-	to, ok := w.read()
-	w.to, w.known = to, w.known && ok
-}
-
-// perThousand returns the seconds for 1000 operations; nil if that is not known.
-func (w *stopwatch) perThousand(operations uint64) *float64 {
-	if !w.known || operations == 0 {
-		return nil
-	}
-	seconds := (w.to - w.from).Seconds() * 1000 / float64(operations)
-	return &seconds
+	return m, err
 }

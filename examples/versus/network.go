@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -103,47 +102,6 @@ func (p port) close() {
 }
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
-
-// ping returns the median round trip that an idle connection through the network really has.
-func (n *network) ping() (time.Duration, error) {
-	l, err := net.Listen("tcp", loopback(0))
-	if err != nil {
-		return 0, err
-	}
-	defer l.Close()
-	go func() {
-		if conn, err := l.Accept(); err == nil {
-			defer conn.Close()
-			io.Copy(conn, conn)
-		}
-	}()
-	free, err := freePorts(1)
-	if err != nil {
-		return 0, err
-	}
-	p := n.port(l.Addr().(*net.TCPAddr).Port, free[0])
-	if err := p.open(); err != nil {
-		return 0, err
-	}
-	defer p.close()
-	conn, err := net.Dial("tcp", p.advertise)
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
-	var times []float64
-	for b := []byte{0}; len(times) < 21; {
-		began := time.Now()
-		if _, err := conn.Write(b); err != nil {
-			return 0, err
-		}
-		if _, err := conn.Read(b); err != nil {
-			return 0, err
-		}
-		times = append(times, float64(time.Since(began)))
-	}
-	return time.Duration(spreadOf(times).mid), nil
-}
 
 // runNetwork carries out the orders on standard input until it ends.
 func runNetwork() int {

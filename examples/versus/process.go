@@ -43,9 +43,6 @@ func (p *process) start() error {
 	cmd := p.command()
 	cmd.Stdout, cmd.Stderr = log, log
 	endWithParent(cmd)
-	if _, err := cmd.StdinPipe(); err != nil { // a member of etcd ends when this program does
-		return err
-	}
 	if err := p.port.open(); err != nil {
 		return err
 	}

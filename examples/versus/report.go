@@ -9,35 +9,24 @@ import (
 
 // results are all measurements, and their settings.
 type results struct {
-	Date        string   `json:"date"`
-	Machine     string   `json:"machine"`
-	Systems     []string `json:"systems"`
-	Keys        int      `json:"keys"`
-	KeyBytes    int      `json:"key_bytes"`
-	ValueBytes  int      `json:"value_bytes"`
-	Seconds     float64  `json:"seconds"` // of each measurement
-	Pairs       int      `json:"pairs"`
-	PerConn     int      `json:"clients_per_connection"`      // of kv; 0 for all
-	EtcdPerConn int      `json:"etcd_clients_per_connection"` // 0 for all
-	MemoryDisk  bool     `json:"disk_in_memory"`
-	Interrupted bool     `json:"interrupted"`
+	cfg         *config
+	Systems     []string
+	MemoryDisk  bool
+	Interrupted bool
 
-	Runs []measurement `json:"runs"`
+	Runs []measurement
 	// Workloads has the runs of the group of that name. The point of each is the name of its workload.
-	Workloads []measurement `json:"workloads"`
-	// Failovers has, for each system, the seconds from kill -9 of the leader to the first
-	// confirmed put that was sent after it.
-	Failovers  map[string][]float64 `json:"failover_seconds"`
-	Recoveries []recovery           `json:"recoveries"`
-	// RoundTrips has, for each network with proxies, the milliseconds that a round trip really took while it was idle.
-	RoundTrips map[string]float64 `json:"measured_round_trips_ms"`
-	Notes      []string           `json:"notes"`
+	Workloads  []measurement
+	Recoveries []recovery
+	Costs      map[job][]cost // of the runs of the group width
+	Failures   []error        // of its rows
+	Notes      []string
 }
 
 // recovery is how long the systems took to recover from a kind of fault, each time.
 type recovery struct {
-	What   string               `json:"what"` // ends in the unit
-	Values map[string][]float64 `json:"values"`
+	What   string // ends in the unit
+	Values map[string][]float64
 }
 
 func (r *results) addRecovery(what, system string, value float64) {
@@ -52,9 +41,9 @@ func (r *results) addRecovery(what, system string, value float64) {
 
 // condition is a point on a network.
 type condition struct {
-	RoundTrip float64 `json:"round_trip_ms"` // between members
-	Access    access  `json:"group"`
-	Point     string  `json:"point"`
+	RoundTrip float64 // between members
+	Access    access
+	Point     string
 }
 
 // path names the network and the access.
@@ -80,23 +69,15 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 
 // measurement is one measurement of a system under a condition.
 type measurement struct {
-	System string `json:"system"`
+	System string
 	condition
-	Pair int `json:"pair"`
+	Pair int
 	outcome
-	// CPU is the processor time of its processes for 1000 operations, in seconds, ClientCPU
-	// that of this program; nil if it is not known.
-	CPU       *float64 `json:"cpu_seconds_per_1000,omitempty"`
-	ClientCPU *float64 `json:"client_cpu_seconds_per_1000,omitempty"`
+	CPU float64 // processor µs of the servers for an operation; 0 if it is not known
 }
 
 func newResults(cfg *config, systems []string, memory bool) *results {
-	return &results{
-		Date: time.Now().Format(time.DateOnly), Machine: machine(), Systems: systems,
-		Keys: cfg.keys, KeyBytes: keyBytes, ValueBytes: cfg.valueBytes, Seconds: cfg.duration.Seconds(),
-		Pairs: cfg.pairs, PerConn: cfg.perConnection, EtcdPerConn: cfg.etcdPerConnection, MemoryDisk: memory, Failovers: map[string][]float64{},
-		RoundTrips: map[string]float64{},
-	}
+	return &results{cfg: cfg, Systems: systems, MemoryDisk: memory, Costs: map[job][]cost{}}
 }
 
 // quantity returns one value of a measurement; false if there is none.
@@ -108,10 +89,8 @@ var quantities = []struct {
 }{
 	{"operations a second", "%.0f", throughput},
 	{"p50 in ms", "%.2f", func(m measurement) (float64, bool) { return m.P50, m.P50 > 0 }},
-	{"p50 in round trips", "%.2f", roundTrips},
 	{"p99 in ms", "%.2f", func(m measurement) (float64, bool) { return m.P99, m.P99 > 0 }},
-	{"processor seconds of all servers for 1000 operations", "%.4f", func(m measurement) (float64, bool) { return value(m.CPU) }},
-	{"processor seconds of the clients for 1000 operations", "%.4f", func(m measurement) (float64, bool) { return value(m.ClientCPU) }},
+	{"processor µs of all servers for an operation", "%.0f", serverTime},
 }
 
 func throughput(m measurement) (float64, bool) { return m.Throughput, true }
@@ -120,12 +99,7 @@ func roundTrips(m measurement) (float64, bool) {
 	return m.P50 / m.RoundTrip, m.P50 > 0 && m.RoundTrip > 0
 }
 
-func value(f *float64) (float64, bool) {
-	if f == nil {
-		return 0, false
-	}
-	return *f, true
-}
+func serverTime(m measurement) (float64, bool) { return m.CPU, m.CPU > 0 }
 
 // conditions returns what was measured: by round trip, then by access, then in the order of measurement.
 func (r *results) conditions() (all []condition) {

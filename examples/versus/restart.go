@@ -11,21 +11,21 @@ const restartValueBytes = 10_000
 
 // restarts fills the systems, and restarts a follower of each, in turn.
 func restarts(ctx context.Context, cfg *config, s *setup, r *results) error {
-	for _, sys := range replicatedOf(s.systems) {
-		if err := fillAndOverwrite(ctx, sys.common(), cfg.restartMB*1e6/restartValueBytes); err != nil {
-			return fmt.Errorf("%s: %w", sys.name(), err)
+	for _, sys := range s.systems {
+		if err := fillAndOverwrite(ctx, sys, cfg.restartMB*1e6/restartValueBytes); err != nil {
+			return fmt.Errorf("%s: %w", sys.name, err)
 		}
 	}
 	what := fmt.Sprintf("restart with %d MB", cfg.restartMB)
 	for pair := range cfg.pairs {
-		for _, sys := range inTurn(replicatedOf(s.systems), pair) {
+		for _, sys := range inTurn(s.systems, pair) {
 			took, used, err := restart(ctx, cfg, sys)
 			if err != nil {
-				return fmt.Errorf("%s: %w", sys.name(), err)
+				return fmt.Errorf("%s: %w", sys.name, err)
 			}
-			r.addRecovery(what+", s", sys.name(), took.Seconds())
+			r.addRecovery(what+", s", sys.name, took.Seconds())
 			if used > 0 {
-				r.addRecovery(what+", processor s", sys.name(), used.Seconds())
+				r.addRecovery(what+", processor s", sys.name, used.Seconds())
 			}
 		}
 	}
@@ -34,7 +34,7 @@ func restarts(ctx context.Context, cfg *config, s *setup, r *results) error {
 
 // fillAndOverwrite puts keys, overwrites three fifths of them, and compacts the history. That leaves a snapshot and a
 // long log, as in a store that has been in use.
-func fillAndOverwrite(ctx context.Context, to *cluster, keys int) error {
+func fillAndOverwrite(ctx context.Context, to *system, keys int) error {
 	for _, n := range []int{keys, keys * 3 / 5} {
 		data := workload{clients: 64, atLeader: true, keys: n, valueBytes: restartValueBytes}
 		if err := fill(ctx, to, data); err != nil {
@@ -56,33 +56,26 @@ func fillAndOverwrite(ctx context.Context, to *cluster, keys int) error {
 
 // restart kills a follower and starts it again. It returns the time from then until the follower has answered a
 // linearizable get, and the follower's processor time, which is 0 if it is not known.
-func restart(ctx context.Context, cfg *config, s replicated) (took, used time.Duration, err error) {
-	targets, closeAll, err := s.connect(ctx, 1, etcdAtLeader)
+func restart(ctx context.Context, cfg *config, s *system) (took, used time.Duration, err error) {
+	sc, err := newScene(ctx, cfg, s)
+	defer sc.close()
 	if err != nil {
 		return 0, 0, err
 	}
-	defer closeAll()
-	leader, err := settledLeader(ctx, cfg, s, targets[0])
-	if err != nil {
-		return 0, 0, err
-	}
-	i := (leader + 1) % len(s.processes())
-	follower := s.processes()[i]
+	follower := sc.followers[0]
 	follower.kill()
-	conn, err := s.common().dial(s.endpoints()[i])
+	atFollower, err := s.dial(sc.others[0])
 	if err != nil {
 		return 0, 0, err
 	}
-	defer conn.Close()
+	defer atFollower.Close()
 	began := time.Now()
 	if err := follower.start(); err != nil {
 		return 0, 0, err
 	}
-	err = await(ctx, s.processes(), func(ctx context.Context) error {
-		_, err := conn.Get(ctx, keyPrefix)
+	err = await(ctx, s.members, func(ctx context.Context) error {
+		_, err := atFollower.Get(ctx, keyPrefix)
 		return err
 	})
-	took = time.Since(began)
-	used, _ = cpuOf(follower.pid())
-	return took, used, err
+	return time.Since(began), cpuOf(follower.pid()), err
 }

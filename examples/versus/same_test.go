@@ -6,12 +6,14 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net/url"
 	"regexp"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/embed"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
@@ -76,13 +78,18 @@ func must[T any](v T, err error) T {
 // startBoth returns connections to a member of etcd and to one of kv.
 func startBoth(ctx context.Context, t *testing.T) (conns []*grpc.ClientConn) {
 	ports := must(freePorts(2))
-	client, peer := fmt.Sprint("http://127.0.0.1:", ports[0]), fmt.Sprint("http://127.0.0.1:", ports[1])
-	etcd := must(startMember("e", t.TempDir(), client, peer, peer, "e="+peer))
+	client, peer := url.URL{Scheme: "http", Host: loopback(ports[0])}, url.URL{Scheme: "http", Host: loopback(ports[1])}
+	cfg := embed.NewConfig()
+	cfg.Dir, cfg.LogLevel = t.TempDir(), "error"
+	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = []url.URL{client}, []url.URL{client}
+	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{peer}, []url.URL{peer}
+	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
+	etcd := must(embed.StartEtcd(cfg))
 	t.Cleanup(etcd.Close)
 	<-etcd.Server.ReadyNotify()
 	kv := must(playground.Open(ctx, playground.Config{Nodes: 1, FreePorts: true}))
 	t.Cleanup(func() { kv.Close() })
-	for _, endpoint := range []string{client, kv.Addresses()[0]} {
+	for _, endpoint := range []string{client.Host, kv.Addresses()[0]} {
 		c := must(dialEtcd(endpoint))
 		t.Cleanup(func() { c.Close() })
 		conns = append(conns, c.ActiveConnection())

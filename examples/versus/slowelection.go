@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"kv/repl/load"
@@ -29,66 +28,36 @@ var slowElections = []slowElection{
 	{1500 * time.Millisecond, false}, {1500 * time.Millisecond, true},
 }
 
-// measureSlowElections kills each system's leader while syncs are slow. Each run has new clusters on loopback.
-func measureSlowElections(ctx context.Context, cfg *config, p *plan, dir string, r *results) error {
-	if !hasStrace() {
-		r.Notes = append(r.Notes, slowElectionGroup+": not measured, because strace is not on the PATH")
-		return nil
-	}
-	for _, e := range cfg.slowElections {
-		for pair := range cfg.pairs {
-			s := new(setup)
-			measure := func() error { return e.measure(ctx, cfg, replicatedOf(s.systems), pair, r) }
-			if err := s.run(ctx, cfg, withoutRedis(p.systems), dir, r, measure); err != nil {
-				return fmt.Errorf("%s: %w", slowElectionGroup, err)
-			}
-		}
-	}
-	return nil
-}
-
-// measure measures the election once on each system.
-func (e slowElection) measure(ctx context.Context, cfg *config, systems []replicated, pair int, r *results) error {
+// measure measures the election once.
+func (e slowElection) measure(ctx context.Context, cfg *config, sys *system, pair int, r *results) error {
 	where := "one follower"
 	if e.atAll {
 		where = "all members"
 	}
 	what := fmt.Sprintf("%s, syncs %s at %s", killedLeader, e.delay, where)
-	for _, sys := range inTurn(systems, pair) {
-		took, err := e.run(ctx, cfg, sys, pair)
-		if err != nil {
-			return fmt.Errorf("%s: %w", sys.name(), err)
-		}
-		if took >= failoverLimit {
-			note := fmt.Sprintf("%s: %s confirmed no put in a run, which counts as %s", what, sys.name(), failoverLimit)
-			r.Notes = append(r.Notes, note)
-		}
-		r.addRecovery(what+": next put, s", sys.name(), took.Seconds())
+	took, err := e.run(ctx, cfg, sys, pair)
+	if err != nil {
+		return err
 	}
+	if took >= failoverLimit {
+		note := fmt.Sprintf("%s: %s confirmed no put in a run, which counts as %s", what, sys.name, failoverLimit)
+		r.Notes = append(r.Notes, note)
+	}
+	r.addRecovery(what+": next put, s", sys.name, took.Seconds())
 	return nil
 }
 
 // run returns the time from the kill until etcd's client at the other members has a put confirmed, or failoverLimit if
 // it has none. The followers take turns at being the slow one, because kv chooses its candidate by name.
-func (e slowElection) run(ctx context.Context, cfg *config, s replicated, pair int) (time.Duration, error) {
-	targets, closeAll, err := s.everywhere(ctx)
+func (e slowElection) run(ctx context.Context, cfg *config, s *system, pair int) (time.Duration, error) {
+	sc, err := newScene(ctx, cfg, s)
+	defer sc.close()
 	if err != nil {
 		return 0, err
 	}
-	defer closeAll()
-	leader, err := settledLeader(ctx, cfg, s, targets[0])
-	if err != nil {
-		return 0, err
-	}
-	atOthers, err := dialEtcd(slices.Delete(slices.Clone(s.endpoints()), leader, leader+1)...)
-	if err != nil {
-		return 0, err
-	}
-	defer atOthers.Close()
-	slow := s.processes()
+	slow := s.members
 	if !e.atAll {
-		followers := slices.Delete(slices.Clone(slow), leader, leader+1)
-		slow = inTurn(followers, pair)[:1]
+		slow = inTurn(sc.followers, pair)[:1]
 	}
 	for _, p := range slow {
 		stop, err := delaySyncs(ctx, p, e.delay)
@@ -98,9 +67,9 @@ func (e slowElection) run(ctx context.Context, cfg *config, s replicated, pair i
 		defer stop()
 	}
 	killed := time.Now()
-	s.processes()[leader].kill()
+	sc.leader.kill()
 	attempt := func(ctx context.Context, op load.Op) (bool, error) {
-		return etcdTarget{atOthers}.doWithin(ctx, op, slowProbeTimeout)
+		return sc.atOthers.doWithin(ctx, op, slowProbeTimeout)
 	}
 	took, err := untilConfirmed(ctx, attempt, killed, slowProbeEvery)
 	if errors.Is(err, context.DeadlineExceeded) {

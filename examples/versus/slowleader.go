@@ -42,40 +42,51 @@ func hasStrace() bool {
 	return err == nil
 }
 
-// measureSlowLeaders delays the syncs of each system's leader. Each run has new clusters on loopback, because kv
+// measureSlowSyncs measures the groups in which strace delays syncs. Each run has new clusters on loopback, because kv
 // remembers its earlier handovers.
-func measureSlowLeaders(ctx context.Context, cfg *config, p *plan, dir string, r *results) error {
-	if !hasStrace() {
-		r.Notes = append(r.Notes, slowLeaderGroup+": not measured, because strace is not on the PATH")
+func measureSlowSyncs(ctx context.Context, cfg *config, p *plan, dir string, r *results) error {
+	var cases []func(ctx context.Context, cfg *config, s *system, pair int, r *results) error
+	if slices.Contains(p.groups, slowLeaderGroup) {
+		for _, c := range slowCases {
+			cases = append(cases, c.measure)
+		}
+	}
+	if slices.Contains(p.groups, slowElectionGroup) {
+		for _, e := range cfg.slowElections {
+			cases = append(cases, e.measure)
+		}
+	}
+	if len(cases) > 0 && !hasStrace() {
+		r.Notes = append(r.Notes, "slow syncs are not measured, because strace is not on the PATH")
 		return nil
 	}
-	for _, c := range slowCases {
-		for i := range cfg.pairs {
-			s := new(setup)
-			measure := func() error { return c.measure(ctx, cfg, inTurn(replicatedOf(s.systems), i), r) }
-			if err := s.run(ctx, cfg, withoutRedis(p.systems), dir, r, measure); err != nil {
-				return fmt.Errorf("%s: %w", slowLeaderGroup, err)
+	for _, measure := range cases {
+		for pair := range cfg.pairs {
+			for _, name := range inTurn(p.systems, pair) {
+				s := new(setup)
+				err := s.run(ctx, cfg, []string{name}, dir, func() error { return measure(ctx, cfg, s.systems[0], pair, r) })
+				if err != nil {
+					return fmt.Errorf("slow syncs of %s: %w", name, err)
+				}
 			}
 		}
 	}
 	return nil
 }
 
-// measure measures the case once on each system.
-func (c slowCase) measure(ctx context.Context, cfg *config, systems []replicated, r *results) error {
+// measure measures the case once.
+func (c slowCase) measure(ctx context.Context, cfg *config, sys *system, _ int, r *results) error {
 	what := fmt.Sprintf("leader's syncs %s, own client at all members: ", c.delay)
 	if c.atOthers {
 		what = fmt.Sprintf("leader's syncs %s, etcd's client at the others: ", c.delay)
 	}
-	for _, sys := range systems {
-		seen, err := c.run(ctx, cfg, sys)
-		if err != nil {
-			return fmt.Errorf("%s: %w", sys.name(), err)
-		}
-		r.addRecovery(what+"failed puts", sys.name(), float64(seen.failed))
-		r.addRecovery(what+"longest wait, s", sys.name(), seen.longestWait.Seconds())
-		r.addRecovery(what+"end of the last slow put, s", sys.name(), seen.slowUntil.Seconds())
+	seen, err := c.run(ctx, cfg, sys)
+	if err != nil {
+		return err
 	}
+	r.addRecovery(what+"failed puts", sys.name, float64(seen.failed))
+	r.addRecovery(what+"longest wait, s", sys.name, seen.longestWait.Seconds())
+	r.addRecovery(what+"end of the last slow put, s", sys.name, seen.slowUntil.Seconds())
 	return nil
 }
 
@@ -89,26 +100,17 @@ type suffering struct {
 }
 
 // run delays the syncs of the leader's process, and lets clients put.
-func (c slowCase) run(ctx context.Context, cfg *config, s replicated) (suffering, error) {
-	targets, closeAll, err := s.everywhere(ctx)
+func (c slowCase) run(ctx context.Context, cfg *config, s *system) (suffering, error) {
+	sc, err := newScene(ctx, cfg, s)
+	defer sc.close()
 	if err != nil {
 		return suffering{}, err
 	}
-	defer closeAll()
-	i, err := settledLeader(ctx, cfg, s, targets[0])
-	if err != nil {
-		return suffering{}, err
-	}
-	target := targets[0]
+	target := sc.own
 	if c.atOthers {
-		conn, err := dialEtcd(slices.Delete(slices.Clone(s.endpoints()), i, i+1)...)
-		if err != nil {
-			return suffering{}, err
-		}
-		defer conn.Close()
-		target = etcdTarget{conn}.do
+		target = sc.atOthers.do
 	}
-	stop, err := delaySyncs(ctx, s.processes()[i], c.delay)
+	stop, err := delaySyncs(ctx, sc.leader, c.delay)
 	if err != nil {
 		return suffering{}, err
 	}

@@ -9,7 +9,7 @@ import (
 // summaries returns the tables that show the main results at a glance: medians, with a row for each round trip and
 // client, and a column for each operation.
 func (r *results) summaries() (all []*table) {
-	for _, c := range comparisons(withoutRedis(r.Systems)) {
+	for _, c := range comparisons(r.Systems) {
 		lowest, at := 0.0, condition{}
 		t := r.matrix("operations a second, "+c.String(), func(cond condition) string {
 			s := spreadOf(ratios(r.values(c.a, cond, throughput), r.values(c.b, cond, throughput)))

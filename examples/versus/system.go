@@ -2,79 +2,134 @@ package main
 
 import (
 	"context"
-	"io"
+	"crypto/tls"
+	"errors"
+	"fmt"
 	"time"
 
-	"kv/repl/load"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 )
 
-// access is a client and the members that it talks to. Its value is the name of its group.
-type access string
-
-const (
-	ownClient    access = "stream"
-	unaryCalls   access = "unary"
-	etcdAtLeader access = "etcd-leader"
-	etcdAtAll    access = "etcd-all"
-)
-
-// accessTitles name the accesses in tables.
-var accessTitles = map[access]string{
-	ownClient: "kv's client", unaryCalls: "kv's client, unary calls",
-	etcdAtLeader: "etcd's client at the leader", etcdAtAll: "etcd's client at all members",
+// system is three members of kv or of etcd. Both serve etcd's API. It is for one goroutine at a time.
+type system struct {
+	name, program string
+	network       *network
+	members       []*process
+	addresses     []string // for clients, in the order of the members
+	// In a secured cluster, all ports have TLS and require certificates. In an open one, both are nil.
+	ca  *authority
+	tls *tls.Config // of clients
 }
 
-// system is a store to measure. It is for one goroutine at a time.
-type system interface {
-	name() string
-	// start starts its processes with their data below dir and waits until they serve.
-	start(ctx context.Context, dir string) error
-	// counterpart returns the access to this system with which an access to kv is compared; false if there is none.
-	counterpart(via access) (access, bool)
-	// connect opens the connections that are best for a number of clients.
-	connect(ctx context.Context, clients int, via access) (t []load.Target, closeAll func(), err error)
-	// processes returns the processes of the servers.
-	processes() []*process
-	// stop ends the processes. It may be called at any time.
-	stop()
-}
-
-// replicated is a system that survives the loss of its leader.
-type replicated interface {
-	system
-	common() *cluster
-	// endpoints returns the addresses of etcd's API, in the order of the processes.
-	endpoints() []string
-	// leader waits for a leader, and returns the index of its process.
-	leader(ctx context.Context) (int, error)
-	// everywhere connects the system's own client so that it survives the loss of any member.
-	everywhere(ctx context.Context) (t []load.Target, closeAll func(), err error)
-	// recovered returns nil when all processes are up and have caught up.
-	recovered(ctx context.Context) error
-}
-
-// closeEnough is the lag, in log entries, up to which a member counts as up to date: under
-// load it is never 0.
+// closeEnough is the lag, in log entries, up to which a member counts as up to date: under load it is never 0.
 const closeEnough = 100
 
-// cpu returns the processor time that the processes have used so far; false if it is not
-// known.
-func cpu(all []*process) (sum time.Duration, ok bool) {
-	for _, p := range all {
-		d, ok := cpuOf(p.pid())
-		if !ok {
-			return 0, false
-		}
-		sum += d
+func (s *system) isEtcd() bool { return s.name == "etcd" }
+
+// start starts the members with their data below dir, and waits until they serve.
+func (s *system) start(ctx context.Context, dir string) error {
+	free, err := freePorts(9)
+	if err != nil {
+		return err
 	}
-	return sum, true
+	var ports []port // for other members
+	for i := range 3 {
+		s.addresses = append(s.addresses, loopback(free[i]))
+		ports = append(ports, s.network.port(free[3+i], free[6+i]))
+	}
+	if s.isEtcd() {
+		return s.startEtcd(ctx, dir, ports)
+	}
+	return s.startKV(ctx, dir, ports)
 }
 
-// closers returns a function that closes all.
-func closers[C io.Closer](all []C) func() {
-	return func() {
-		for _, c := range all {
-			c.Close()
+// stop ends the members. It may be called at any time.
+func (s *system) stop() {
+	for _, p := range s.members {
+		p.end()
+	}
+}
+
+// cpu returns the processor time that the members have used so far, or 0 if it is not known.
+func (s *system) cpu() (sum time.Duration) {
+	for _, p := range s.members {
+		sum += cpuOf(p.pid())
+	}
+	return sum
+}
+
+// url returns the URL of a member's port.
+func (s *system) url(address string) string {
+	if s.ca != nil {
+		return "https://" + address
+	}
+	return "http://" + address
+}
+
+// dial connects etcd's client. It retries a connection every 20 ms, so that it notices at once when a member is back.
+func (s *system) dial(endpoints ...string) (*clientv3.Client, error) {
+	const pause = 20 * time.Millisecond
+	soon := grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff: backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause}, MinConnectTimeout: opTimeout,
+	})
+	return clientv3.New(clientv3.Config{
+		Endpoints: endpoints, TLS: s.tls, DialOptions: []grpc.DialOption{soon}, Logger: zap.NewNop(),
+	})
+}
+
+// statuses asks each member.
+func (s *system) statuses(ctx context.Context) (all []*clientv3.StatusResponse, err error) {
+	conn, err := s.dial(s.addresses...)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	for _, a := range s.addresses {
+		st, err := conn.Status(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		if st.Leader == 0 || len(st.Errors) > 0 {
+			return nil, fmt.Errorf("%s has no leader or errors %q", a, st.Errors)
+		}
+		all = append(all, st)
+	}
+	return all, nil
+}
+
+// recovered returns nil when all members are up and have caught up.
+func (s *system) recovered(ctx context.Context) error {
+	all, err := s.statuses(ctx)
+	if err != nil {
+		return err
+	}
+	for _, st := range all {
+		for _, other := range all {
+			if st.Leader != other.Leader || st.RaftAppliedIndex+closeEnough < other.RaftIndex {
+				return errors.New("the members do not agree yet")
+			}
 		}
 	}
+	return nil
+}
+
+// leader waits for a leader, and returns its index.
+func (s *system) leader(ctx context.Context) (index int, err error) {
+	err = await(ctx, s.members, func(ctx context.Context) error {
+		all, err := s.statuses(ctx)
+		if err != nil {
+			return err
+		}
+		for i, st := range all {
+			if st.Header.MemberId == st.Leader {
+				index = i
+				return nil
+			}
+		}
+		return errors.New("there is no leader")
+	})
+	return index, err
 }

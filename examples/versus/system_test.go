@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// TestMain lets the test be a member of etcd or the network, as the program is.
+// TestMain lets the test be the network or a client, as the program is.
 func TestMain(m *testing.M) {
 	runAsChild()
 	os.Exit(m.Run())
@@ -21,7 +21,7 @@ func TestAllGroups(t *testing.T) {
 		t.Skip("it starts a dozen processes")
 	}
 	cfg := defaults()
-	cfg.dir, cfg.only, cfg.systems, cfg.points, cfg.unaryPoints = t.TempDir(), "all", "kv,etcd", "put=4", "get=4"
+	cfg.dir, cfg.only, cfg.systems, cfg.points = t.TempDir(), "all", "kv,etcd", "put=4"
 	cfg.pairs, cfg.failover, cfg.keys, cfg.valueBytes = 1, 1, 100, 16
 	cfg.roundTrips, cfg.frozen, cfg.missed, cfg.restartMB = "0,2ms", 1, 3, 1
 	cfg.duration, cfg.warmup, cfg.settle = 200*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond
@@ -31,7 +31,7 @@ func TestAllGroups(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := buildKV(t.Context(), &cfg, t.TempDir()); err != nil {
+	if err := buildPrograms(t.Context(), &cfg, p, t.TempDir()); err != nil {
 		t.Fatal(err)
 	}
 	r := newResults(&cfg, p.systems, false)
@@ -39,19 +39,19 @@ func TestAllGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	var b strings.Builder
-	if err := r.writeText(&b); err != nil {
+	if err := r.write(&b); err != nil {
 		t.Fatal(err)
 	}
 	t.Log(b.String())
-	recoveries := 7
-	if _, known := cpuOf(os.Getpid()); known {
+	recoveries := 6
+	if cpuOf(os.Getpid()) > 0 {
 		recoveries++
 	}
 	if hasStrace() {
 		recoveries += 3*len(slowCases) + len(cfg.slowElections)
 	}
-	if len(r.Runs) != 2*4*2 || len(r.Workloads) != 2*len(workloads) || len(r.Failovers["etcd"]) != 1 ||
-		len(r.Recoveries) != recoveries || r.RoundTrips["2 ms"] < 2 {
+	if len(r.Runs) != 2*3*2 || len(r.Workloads) != 2*len(workloads) ||
+		len(r.Recoveries) != recoveries {
 		t.Errorf("results are missing: %+v", r)
 	}
 	if left, err := os.ReadDir(cfg.dir); err != nil || len(left) > 0 {

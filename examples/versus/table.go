@@ -78,15 +78,14 @@ func (r *results) tables() (all []*table) {
 		}
 		all = append(all, t)
 	}
-	all = append(append(all, r.summaries()...), r.costTable(), r.recoveryTable())
+	all = slices.Concat(all, r.summaries(), []*table{r.costTable(), r.recoveryTable()}, r.widthTables())
 	return slices.DeleteFunc(all, func(t *table) bool { return len(t.rows) == 0 })
 }
 
 func (r *results) recoveryTable() *table {
-	systems := withoutRedis(r.Systems)
-	t := newTable("recovery", systems)
+	t := newTable("recovery", r.Systems)
 	for _, rec := range r.Recoveries {
-		t.add(rec.What, "%.2f", systems, func(s string) map[int]float64 { return inOrder(rec.Values[s]) })
+		t.add(rec.What, "%.2f", r.Systems, func(s string) map[int]float64 { return inOrder(rec.Values[s]) })
 	}
 	return t
 }

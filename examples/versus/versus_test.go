@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -43,11 +40,13 @@ func defaults() config {
 func TestCheck(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*config){
-		"points": func(c *config) { c.points = "" }, "format": func(c *config) { c.format = "xml" },
+		"points":   func(c *config) { c.points = "" },
 		"workload": func(c *config) { c.workloads = "no" }, "restart": func(c *config) { c.restartMB = 0 },
-		"unary points":   func(c *config) { c.unaryPoints = "x" },
-		"per connection": func(c *config) { c.perConnection = -1 }, "pairs": func(c *config) { c.pairs = -1 },
-		"group": func(c *config) { c.only = "stream,no" }, "system": func(c *config) { c.systems = "" },
+		"scale": func(c *config) { c.scale = 0 }, "key format": func(c *config) { c.keyFormat = "key" },
+		"no row": func(c *config) { c.only, c.rows = widthGroup, "nothing" },
+		"rows":   func(c *config) { c.only, c.rows = widthGroup, "(" },
+		"pairs":  func(c *config) { c.pairs = -1 },
+		"group":  func(c *config) { c.only = "stream,no" }, "system": func(c *config) { c.systems = "" },
 		"old without a program": func(c *config) { c.systems = "kv,old" }, "rate": func(c *config) { c.mbits = 0 },
 		"round trip without a unit": func(c *config) { c.roundTrips = "20" }, "negative round trip": func(c *config) { c.faultRoundTrips = "-1ms" },
 	} {
@@ -58,9 +57,9 @@ func TestCheck(t *testing.T) {
 		}
 	}
 	good := defaults()
-	good.only, good.systems = "unary,stream", "all"
+	good.only, good.systems = "etcd-all,stream", "all"
 	p, err := good.check()
-	if err != nil || fmt.Sprint(p.groups) != "[stream unary]" || fmt.Sprint(p.systems) != "[kv etcd redis]" || len(p.points) != 8 || fmt.Sprint(p.roundTrips) != "[0s 2ms 20ms]" {
+	if err != nil || fmt.Sprint(p.groups) != "[stream etcd-all]" || fmt.Sprint(p.systems) != "[kv etcd]" || len(p.points) != 12 || fmt.Sprint(p.roundTrips) != "[0s 2ms 20ms]" {
 		t.Errorf("%v, %v", p, err)
 	}
 }
@@ -72,19 +71,10 @@ func TestGroups(t *testing.T) {
 	for _, g := range faults {
 		names = append(names, g.name)
 	}
-	names = append(names, slowLeaderGroup, slowElectionGroup)
+	names = append(names, slowLeaderGroup, slowElectionGroup, widthGroup)
 	want := slices.DeleteFunc(slices.Clone(groupNames), func(name string) bool { return accessTitles[access(name)] != "" })
 	if !slices.Equal(names, want) {
 		t.Errorf("%v, want %v", names, want)
-	}
-}
-
-func TestConnections(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ clients, per, want int }{{1024, 0, 1}, {1024, 64, 16}, {65, 64, 2}, {1, 64, 1}} {
-		if got := connections(c.clients, c.per); got != c.want {
-			t.Errorf("%+v: %d", c, got)
-		}
 	}
 }
 
@@ -128,20 +118,19 @@ func TestEachSystemGoesFirst(t *testing.T) {
 }
 
 func someResults() *results {
-	cpu, put := 0.5, condition{2, ownClient, "put C=1"}
-	more, rewatch := 0.75, condition{0, workloadsGroup, "rewatch"}
+	cpu, put := 500.0, condition{2, ownClient, "put C=1"}
+	more, rewatch := 750.0, condition{0, workloadsGroup, "rewatch"}
 	gone := load.ErrorCount{Count: 3, Reason: "Unavailable", Outcome: "unknown", Example: "it is gone"}
 	return &results{
-		Date: "2026-11-24", Machine: "two cores", Systems: []string{"kv", "etcd", "redis"}, Keys: 10, KeyBytes: 16, ValueBytes: 256,
-		Seconds: 5, Pairs: 2, EtcdPerConn: 64, Interrupted: true, MemoryDisk: true,
+		cfg: new(defaults()), Systems: []string{"kv", "etcd"}, Interrupted: true, MemoryDisk: true,
 		Recoveries: []recovery{{"killed leader, s", map[string][]float64{"kv": {0.5, 0.7}, "etcd": {1.5}}}},
 		Workloads: []measurement{
-			{System: "kv", condition: rewatch, Pair: 1, CPU: &cpu},
-			{System: "etcd", condition: rewatch, Pair: 1, CPU: &more},
+			{System: "kv", condition: rewatch, Pair: 1, CPU: cpu},
+			{System: "etcd", condition: rewatch, Pair: 1, CPU: more},
 		},
 		Runs: []measurement{
-			{System: "kv", condition: put, Pair: 1, outcome: outcome{Throughput: 900, P50: 1, P99: 2}, CPU: &cpu},
-			{System: "etcd", condition: put, Pair: 1, outcome: outcome{Throughput: 600, P50: 2, P99: 3}, CPU: &cpu, ClientCPU: &cpu},
+			{System: "kv", condition: put, Pair: 1, outcome: outcome{Throughput: 900, P50: 1, P99: 2}, CPU: cpu},
+			{System: "etcd", condition: put, Pair: 1, outcome: outcome{Throughput: 600, P50: 2, P99: 3}, CPU: cpu},
 			{System: "kv", condition: put, Pair: 2, outcome: outcome{Throughput: 800, P50: 1, P99: 2}},
 			{System: "etcd", condition: put, Pair: 2, outcome: outcome{Errors: 3, ErrorList: []load.ErrorCount{gone}}},
 		},
@@ -151,18 +140,19 @@ func someResults() *results {
 func TestWriteText(t *testing.T) {
 	t.Parallel()
 	var b strings.Builder
-	if err := someResults().writeText(&b); err != nil {
+	if err := someResults().write(&b); err != nil {
 		t.Fatal(err)
 	}
-	text := strings.Join(strings.Fields(b.String()), " ")
+	text := strings.Join(strings.Fields(strings.ReplaceAll(b.String(), "| ---", "")), " ")
 	for _, want := range []string{
-		"operations a second kv etcd redis kv : etcd kv : redis 2 ms, kv's client, put C=1 850 (800–900) 300 (0–600) - 1.50 - ",
-		"for 1000 operations kv etcd redis kv : etcd kv : redis 2 ms, kv's client, put C=1 0.5000 0.5000 - 1.00 -",
-		"operations a second, kv : etcd put C=1 2 ms, kv's client 1.50 The lowest is 1.50: 2 ms, kv's client, put C=1.",
-		"p50 in round trips, kv put C=1 2 ms, kv's client 0.50",
-		"recovery kv etcd kv : etcd killed leader, s 0.60 (0.50–0.70) 1.50 0.33",
-		"with TLS kv etcd etcd : kv rewatch 500 750 1.50",
-		"THE DATA IS IN MEMORY", "interrupted", "for all clients", "for 64 clients",
+		"| operations a second | kv | etcd | kv : etcd | | " +
+			"| 2 ms, kv's client, put C=1 | 850 (800–900) | 300 (0–600) | 1.50 |",
+		"for an operation | kv | etcd | kv : etcd | | | 2 ms, kv's client, put C=1 | 500 | 500 | 1.00 |",
+		"kv : etcd | put C=1 | | | 2 ms, kv's client | 1.50 | The lowest is 1.50: 2 ms, kv's client, put C=1.",
+		"| p50 in round trips, kv | put C=1 | | | 2 ms, kv's client | 0.50 |",
+		"| recovery | kv | etcd | kv : etcd | | | killed leader, s | 0.60 (0.50–0.70) | 1.50 | 0.33 |",
+		"with TLS | kv | etcd | etcd : kv | | | rewatch | 500 | 750 | 1.50 |",
+		"THE DATA IS IN MEMORY", "interrupted",
 		"etcd, 2 ms, kv's client, put C=1: 3 errors Unavailable (unknown): it is gone",
 	} {
 		if !strings.Contains(text, want) {
@@ -174,119 +164,9 @@ func TestWriteText(t *testing.T) {
 // What was not measured has no table.
 func TestWriteNothing(t *testing.T) {
 	t.Parallel()
-	for _, systems := range [][]string{{"kv"}, {"redis"}, nil} {
+	for _, systems := range [][]string{{"kv"}, {"etcd"}, nil} {
 		if all := (&results{Systems: systems}).tables(); len(all) > 0 {
 			t.Errorf("%v: %v", systems, all)
-		}
-	}
-}
-
-func TestWriteMarkdown(t *testing.T) {
-	t.Parallel()
-	var b strings.Builder
-	if err := someResults().writeMarkdown(&b); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"\n| operations a second | kv | etcd | redis | kv : etcd | kv : redis |\n|---|---|---|---|---|---|\n| 2 ms, kv's client, put C=1 | 850 (800–900) |",
-	} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("%q is missing in\n%s", want, b.String())
-		}
-	}
-}
-
-func TestWriteJSON(t *testing.T) {
-	t.Parallel()
-	var b strings.Builder
-	if err := someResults().writeJSON(&b); err != nil {
-		t.Fatal(err)
-	}
-	var got struct {
-		Runs []struct {
-			Throughput float64 `json:"ops_per_second"`
-			CPU        float64 `json:"cpu_seconds_per_1000"`
-		} `json:"runs"`
-	}
-	if err := json.Unmarshal([]byte(b.String()), &got); err != nil {
-		t.Fatal(err)
-	}
-	if got.Runs[0].Throughput != 900 || got.Runs[0].CPU != 0.5 {
-		t.Errorf("%+v", got)
-	}
-}
-
-// fakeRedis answers SET and GET of one key.
-func fakeRedis(t *testing.T) (address string) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			go serveRedis(conn)
-		}
-	}()
-	return l.Addr().String()
-}
-
-func serveRedis(conn net.Conn) {
-	defer conn.Close()
-	r := bufio.NewReader(conn)
-	words := func() (all []string) {
-		var n, size int
-		if _, err := fmt.Fscanf(r, "*%d\r\n", &n); err != nil {
-			return nil
-		}
-		for range n {
-			fmt.Fscanf(r, "$%d\r\n", &size)
-			word := make([]byte, size+2)
-			for i := range word {
-				word[i], _ = r.ReadByte()
-			}
-			all = append(all, string(word[:size]))
-		}
-		return all
-	}
-	value := ""
-	for w := words(); w != nil; w = words() {
-		switch {
-		case w[0] == "SET" && w[1] == "bad":
-			fmt.Fprint(conn, "-ERR no\r\n")
-		case w[0] == "SET":
-			value = w[2]
-			fmt.Fprint(conn, "+OK\r\n")
-		case value == "":
-			fmt.Fprint(conn, "$-1\r\n")
-		default:
-			fmt.Fprintf(conn, "$%d\r\n%s\r\n", len(value), value)
-		}
-	}
-}
-
-func TestRedisTarget(t *testing.T) {
-	t.Parallel()
-	s := &redisSystem{address: fakeRedis(t)}
-	targets, closeAll, err := s.connect(t.Context(), 1, ownClient)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer closeAll()
-	do := func(k load.Kind, key string) (bool, error) {
-		return targets[0](t.Context(), load.Op{Kind: k, Key: key, Value: []byte("a\r\nb")})
-	}
-	for i, step := range []struct {
-		kind   load.Kind
-		key    string
-		missed bool
-		fails  bool
-	}{
-		{load.Get, "a", true, false}, {load.Put, "a", false, false}, {load.Get, "a", false, false},
-		{load.Put, "bad", false, true}, {load.Txn, "a", false, true},
-	} {
-		if missed, err := do(step.kind, step.key); missed != step.missed || (err != nil) != step.fails {
-			t.Errorf("step %d: %v, %v", i, missed, err)
 		}
 	}
 }

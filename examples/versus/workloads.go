@@ -183,7 +183,7 @@ func list(ctx context.Context, conn *clientv3.Client, keys int) error {
 }
 
 // watchAll receives all changes at a member, with the previous values, until ctx ends.
-func watchAll(ctx context.Context, c *cluster, endpoint string) error {
+func watchAll(ctx context.Context, c *system, endpoint string) error {
 	conn, err := c.dial(endpoint)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func watchAll(ctx context.Context, c *cluster, endpoint string) error {
 			resp, err = stream.Recv()
 		}
 		if ctx.Err() == nil {
-			say("%s: a watch has ended, so this run is too cheap: %v %v", c.title, resp, err)
+			say("%s: a watch has ended, so this run is too cheap: %v %v", c.name, resp, err)
 		}
 	}()
 	return nil

@@ -1,5 +1,5 @@
-// Command etcd runs a member of etcd for the tests of kv's shell: etcd --config-file FILE. Unlike etcd's own command,
-// it needs no further modules.
+// Command etcd runs a member of etcd for versus and for the tests of kv's shell: etcd --config-file FILE. Unlike
+// etcd's own command, it needs no further modules.
 package main
 
 import (

@@ -267,6 +267,9 @@ bench: ## run the Go benchmarks, and kv bench on a playground
 versus: ## compare kv with etcd, in 30 minutes. examples/versus/README.md has FLAGS for shorter runs
 	cd examples/versus && $(GO) run . $(FLAGS)
 
+width: ## time each command and call at two sizes, beside etcd, in 30 minutes. Needs Linux. FLAGS='-rows list' for some
+	cd examples/versus && $(GO) run . -only width $(FLAGS)
+
 # FLAGS='-stress 1m -pauses 1 -freezes 3' for a shorter run.
 failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Linux, strace and taskset
 	@. .ci/checkout; has_commit c781929 'the comparison with 0.4.0' || exit 0; \

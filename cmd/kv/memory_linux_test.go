@@ -27,7 +27,7 @@ func TestMemoryLimit(t *testing.T) {
 	c, n1 := newContainer(t), newMember(t, "n1")
 	c.limitMemory(t, 400<<20)
 	c.start(t, n1, []string{"GOMEMLIMIT="}, "-bootstrap")
-	n1.waitWritten(t, "available-mib=400 source=/sys/fs/cgroup/pod/memory.max soft-limit-mib=320")
+	n1.waitWritten(t, "available-mib=400 source=cgroup soft-limit-mib=320")
 	n1.waitWritten(t, "needed-mib=4296 available-mib=400")
 	n1.kill(t)
 

@@ -18,6 +18,7 @@ import (
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 
@@ -52,7 +53,7 @@ func newNewcomer(t *testing.T, lines ...string) *newcomer {
 
 // sitDown makes the following lines typed ones. Before that, they are those of a script.
 func (n *newcomer) sitDown() {
-	n.shell.Env.Above = func(string) {}
+	transcript.PersonIn(n.shell.Env).Hears = func(string) {}
 	for _, p := range []*print.Printer{n.shell.Out, n.shell.Err} {
 		p.Terminal, p.Size = true, func() (int, int) { return 200, 24 }
 	}

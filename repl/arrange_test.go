@@ -13,6 +13,7 @@ import (
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // examinee is a person at the shell of a temporary playground. They answer each question with no.
@@ -40,8 +41,8 @@ func asExaminee(t *testing.T, test func(*examinee)) {
 		e := &examinee{t: t}
 		e.session = New(Config{Client: c, Playground: p, Out: &e.out, Err: &e.out})
 		defer e.session.Close()
-		e.session.Env.Above = func(string) {}
-		e.session.Env.Confirm = func(question string) bool {
+		transcript.PersonIn(e.session.Env).Hears = func(string) {}
+		transcript.PersonIn(e.session.Env).Confirms = func(question string) bool {
 			e.asked = append(e.asked, question)
 			return false
 		}

@@ -17,7 +17,7 @@ func TestChanges(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, Commands, 3)
 		s.Out.Out, s.Err.Out = io.Discard, io.Discard
-		s.Env.Confirm = func(string) bool { return false }
+		transcript.PersonIn(s.Env).Confirms = func(string) bool { return false }
 		for _, c := range []struct {
 			line string
 			want int

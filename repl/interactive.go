@@ -60,23 +60,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		editor.Above(print.Paragraphs(text).Draw(screen.Width()))
 	}
 	p := newPrompt(s, display{editor.SetPrompt, above, screen.Width})
-	s.Env.Above = func(text string) {
-		above(text)
-		p.refresh() // what runs in the background may show something else in the prompt, too
-	}
-	s.Env.EditFile = func(name string, text []byte) ([]byte, error) {
-		defer running.Store(running.Swap(nil)) // Ctrl-C is a key of the editor
-		return editor.EditFile(name, text)
-	}
-	s.Env.Edit = func(text []byte) ([]byte, error) { return s.Env.EditFile("", text) }
-	s.Env.Confirm = func(question string) bool {
-		answer, err := editor.Read(screen.Question(question + " [y/N]"))
-		return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
-	}
-	s.Env.Offer = func(question string) bool {
-		answer, err := editor.Read(screen.Question(question + " [Y/n]"))
-		return err == nil && !strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
-	}
+	s.Env.Person = promptPerson{editor, screen, p, &running}
 	first, err := p.start(ctx)
 	defer p.close()
 	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
@@ -138,6 +122,38 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	}
 }
 
+// promptPerson is the command.Person at the prompt.
+type promptPerson struct {
+	editor  *line.Editor
+	screen  *print.Printer
+	prompt  *prompt
+	running *atomic.Pointer[context.CancelFunc] // what Ctrl-C calls
+}
+
+func (promptPerson) Interactive() bool { return true }
+func (promptPerson) Typed() bool       { return false }
+func (promptPerson) HasEditor() bool   { return true }
+
+func (p promptPerson) Confirm(question string) bool {
+	answer, err := p.editor.Read(p.screen.Question(question + " [y/N]"))
+	return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
+}
+
+func (p promptPerson) Offer(question string) bool {
+	answer, err := p.editor.Read(p.screen.Question(question + " [Y/n]"))
+	return err == nil && !strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
+}
+
+func (p promptPerson) Edit(name string, text []byte) ([]byte, error) {
+	defer p.running.Store(p.running.Swap(nil)) // Ctrl-C is a key of the editor
+	return p.editor.Edit(name, text)
+}
+
+func (p promptPerson) Above(text string) {
+	p.prompt.display.above(text)
+	p.prompt.refresh() // what runs in the background may show something else in the prompt, too
+}
+
 // greetingFor is greeting for a session. If no node runs, it says how to start one.
 func greetingFor(s *script.Session, first condition.Condition, newcomer bool) []string {
 	connection := s.Connection()
@@ -151,14 +167,14 @@ func greetingFor(s *script.Session, first condition.Condition, newcomer bool) []
 	return strings.Split(advice.Reword(s.Err, text), "\n")
 }
 
-// EditFile lets a person change a text in their editor, on a terminal that has no prompt; see command.Env.EditFile.
+// EditFile is command.Person.Edit on a terminal that has no prompt.
 func EditFile(in, out *os.File, name string, text []byte) ([]byte, error) {
 	editor, err := line.Open(line.Config{In: in, Out: out})
 	if err != nil {
 		return nil, err
 	}
 	defer editor.Close()
-	return editor.EditFile(name, text)
+	return editor.Edit(name, text)
 }
 
 // handleInterrupts calls what running holds at each Ctrl-C, until stop is called.

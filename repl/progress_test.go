@@ -185,15 +185,15 @@ func TestWaitForAnAnswerDoesNotCountTowardsTimeout(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		const timeout = 3 * time.Second
 		d := startDistant(t, 0, timeout)
-		d.Env.Typed = true
-		d.Env.Confirm = func(string) bool {
+		transcript.PersonIn(d.Env).Types = true
+		transcript.PersonIn(d.Env).Confirms = func(string) bool {
 			d.cause("kill n1 n3 -y; wait 8s; start n1 n3; wait 10s")
 			return true
 		}
 		d.expect("remove n3", print.ExitOK, "n3")
 
 		answered := time.Now().Add(30 * time.Second)
-		d.Env.Confirm = func(string) bool {
+		transcript.PersonIn(d.Env).Confirms = func(string) bool {
 			d.cause("wait 20s; kill n1 -y")
 			time.Sleep(time.Until(answered))
 			return true

@@ -32,7 +32,7 @@ func TestNewsAfterCommands(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, Commands, 3)
-		s.Env.Above = func(string) {}
+		transcript.PersonIn(s.Env).Hears = func(string) {}
 		news := make(chan string, 100)
 		p := startPrompt(t, s, new(atomic.Value), func(text string) { news <- text })
 		for _, c := range []struct {
@@ -53,7 +53,7 @@ func TestNewsAfterCommands(t *testing.T) {
 			{"kill n1", false, ""},
 		} {
 			if c.onPage {
-				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Above: s.Env.Above}, c.line)
+				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Person: &transcript.Person{Hears: s.Env.Above}}, c.line)
 			} else {
 				ran := p.news.running()
 				s.Run(t.Context(), c.line)

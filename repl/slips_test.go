@@ -15,8 +15,8 @@ func TestSlipsShowTheWayOn(t *testing.T) {
 		s := transcript.Start(t, Commands, 1)
 		var said strings.Builder
 		s.Out.Out, s.Err.Out, s.Out.Terminal = &said, &said, true
-		s.Env.Above = func(string) {}
-		s.Env.Confirm = func(question string) bool {
+		transcript.PersonIn(s.Env).Hears = func(string) {}
+		transcript.PersonIn(s.Env).Confirms = func(question string) bool {
 			t.Errorf("asked in vain: %s", question)
 			return false
 		}

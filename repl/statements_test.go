@@ -23,6 +23,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/transcript"
 )
 
 // onlooker is a person at `kv repl`, whose shell knows nothing of the faults that the test causes.
@@ -108,7 +109,7 @@ func (o *onlooker) open(options ...grpc.DialOption) string {
 		grpc.DialOption
 		dial.Network
 	}{grpc.WithContextDialer(o.routes.Dial), o.routes})...)
-	o.shell.Env.Above = func(string) {}
+	transcript.PersonIn(o.shell.Env).Hears = func(string) {}
 	o.prompt = newPrompt(o.shell, display{
 		setPrompt: func(text string) { o.shown.Store(print.Uncolored(text)) },
 		above:     func(text string) { o.news <- text },

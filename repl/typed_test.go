@@ -76,15 +76,15 @@ func TestTyped(t *testing.T) {
 	} {
 		for _, where := range []string{"prompt", "page", "script"} {
 			said.Reset()
-			s.Env.Above = nil
+			transcript.PersonIn(s.Env).Hears = nil
 			want := c.prompt
 			switch where {
 			case "prompt":
-				s.Env.Above = func(string) {}
+				transcript.PersonIn(s.Env).Hears = func(string) {}
 				s.Run(t.Context(), c.line)
 			case "page":
-				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Above: func(string) {}}, "set n = echo 5")
-				s.Env.Serve(t.Context(), command.Guest{Out: &said, Above: func(string) {}}, c.line)
+				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Person: &transcript.Person{Hears: func(string) {}}}, "set n = echo 5")
+				s.Env.Serve(t.Context(), command.Guest{Out: &said, Person: &transcript.Person{Hears: func(string) {}}}, c.line)
 			default:
 				want = c.script
 				s.Play(t.Context(), strings.NewReader(c.line), "", nil)
@@ -127,9 +127,9 @@ func TestCommandForKey(t *testing.T) {
 		{"backup verify f.kv", false, false, "If you mean the file, write\n  backup 'verify' f.kv\n"},
 	} {
 		said.Reset()
-		s.Env.Above = nil
+		transcript.PersonIn(s.Env).Hears = nil
 		if c.prompt {
-			s.Env.Above = func(string) {}
+			transcript.PersonIn(s.Env).Hears = func(string) {}
 		}
 		s.Run(t.Context(), c.line)
 		r, err := s.Env.Client.Get(t.Context(), "get")
@@ -147,7 +147,7 @@ func TestSetSaysSo(t *testing.T) {
 	s := New(Config{Out: &said, Err: &said})
 	defer s.Close()
 	s.Run(t.Context(), "set a 1")
-	s.Env.Above = func(string) {}
+	transcript.PersonIn(s.Env).Hears = func(string) {}
 	s.Play(t.Context(), strings.NewReader("set a 1"), "sourced.kv", nil)
 	s.Run(t.Context(), "set b = echo 2; set color dark blue; echo $color")
 	if want := "This sets the variable $color of the shell, not a key. To store a key, write\n  put color 'dark blue'\ndark blue\n"; said.String() != want {

@@ -16,6 +16,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 	"kv/repl/session"
+	"kv/repl/shelltest/transcript"
 )
 
 // youngAndCompacted runs a test on a new cluster, and on one whose history is compacted before each line, as that of a
@@ -56,7 +57,9 @@ func (p *typist) pastes(key string) {
 	p.types(strings.Join(lines, "; "), 0)
 }
 
-func (p *typist) agrees() { p.session.Env.Confirm = func(string) bool { return true } }
+func (p *typist) agrees() {
+	transcript.PersonIn(p.session.Env).Confirms = func(string) bool { return true }
+}
 
 func TestUndoLinesWork(t *testing.T) {
 	t.Parallel()
@@ -89,7 +92,7 @@ func TestPruneAsks(t *testing.T) {
 	t.Parallel()
 	withTypist(t, 1, true, func(p *typist) {
 		asked := ""
-		p.session.Env.Confirm = func(question string) bool {
+		transcript.PersonIn(p.session.Env).Confirms = func(question string) bool {
 			asked = question
 			return false
 		}
@@ -120,7 +123,7 @@ func TestRevertOnCompactedHistory(t *testing.T) {
 		}
 		p.types("get color -rev 8", print.ExitFailed, "compacted")
 		p.types("compare color -rev 8", print.ExitFailed, "compacted")
-		p.session.Env.Above = nil // a script
+		transcript.PersonIn(p.session.Env).Hears = nil // a script
 		p.types("revert color 8; expect get color == blue", 0)
 	})
 }

@@ -55,7 +55,7 @@ func attended(t *testing.T, before string) (*script.Session, *screen) {
 		t.Fatalf("%s: exit code %d", before, code)
 	}
 	time.Sleep(5 * time.Second) // the nodes notice the faults
-	s.Env.Above = func(string) {}
+	transcript.PersonIn(s.Env).Hears = func(string) {}
 	for _, p := range []*print.Printer{s.Out, s.Err} {
 		p.Out, p.Terminal, p.Size = shown, true, func() (int, int) { return 80, 24 }
 	}
@@ -132,9 +132,9 @@ func TestNoWaitingLine(t *testing.T) {
 	t.Setenv("TERM", "xterm")
 	testsched.Virtual(t, func(t *testing.T) {
 		s, shown := attended(t, "put a/1 1; put a/2 2")
-		s.Env.Confirm = func(string) bool { time.Sleep(time.Minute); return false }
+		transcript.PersonIn(s.Env).Confirms = func(string) bool { time.Sleep(time.Minute); return false }
 		s.Run(t.Context(), "delete -prefix a/")
-		s.Env.Above = nil
+		transcript.PersonIn(s.Env).Hears = nil
 		s.Run(t.Context(), "kill n2 n3 -y")
 		time.Sleep(5 * time.Second)
 		s.Run(t.Context(), "put a 1")
@@ -151,7 +151,7 @@ func TestWaitingLineOnThePage(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s, _ := attended(t, "hold -pace step")
 		page := new(screen)
-		guest := command.Guest{Out: page, Columns: 80, Above: func(string) {}}
+		guest := command.Guest{Out: page, Columns: 80, Person: &transcript.Person{Hears: func(string) {}}}
 		var running sync.WaitGroup
 		running.Go(func() { s.Env.Serve(t.Context(), guest, "put a 1") })
 		time.Sleep(3 * time.Second)

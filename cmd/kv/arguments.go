@@ -83,14 +83,14 @@ func isScript(word string) bool { return !strings.HasPrefix(word, "-") && filepa
 // startsFor returns what may be missing before args, as in `kv -bootstrap` and `kv demo.kv`.
 func (s streams) startsFor(args []string) (starts []string) {
 	takes := func(c *command.Command, common func(*flag.FlagSet)) bool {
-		_, others, err := c.Parse(args, common)
-		return err == nil && len(others) == 0
+		_, parsed, err := c.Parse(args, common)
+		return err == nil && len(parsed.Args) == 0
 	}
-	_, hosts, notForRepl := s.repl().Parse(args[1:], nil)
+	_, forRepl, notForRepl := s.repl().Parse(args[1:], nil)
 	switch first := args[0]; {
-	case isScript(first) && addressLike.MatchString(command.First(hosts)):
+	case isScript(first) && addressLike.MatchString(command.First(forRepl.Args)):
 		return []string{"repl -f"}
-	case isScript(first) && len(hosts) == 0 && notForRepl == nil:
+	case isScript(first) && len(forRepl.Args) == 0 && notForRepl == nil:
 		return []string{"playground -f", "repl -f"}
 	case isScript(first): // `kv repl` would take a further argument for a host
 		return []string{"playground -f"}

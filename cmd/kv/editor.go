@@ -20,8 +20,8 @@ type editor struct {
 	edited []byte      // the latest text that the person has changed, nil for none
 }
 
-// edit implements command.Env.EditFile.
-func (e *editor) edit(name string, text []byte) ([]byte, error) {
+// Edit implements command.Person.
+func (e *editor) Edit(name string, text []byte) ([]byte, error) {
 	e.used = true
 	e.open.Store(true)
 	defer e.open.Store(false)

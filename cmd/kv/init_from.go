@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"kv/client/backup"
+	"kv/internal/words"
 	"kv/node"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -76,11 +76,11 @@ func readSeed(file io.Reader) (s seed, _ error) {
 func (s streams) noteRestored(b seed, secured, otherCA bool) {
 	out := s.remarks()
 	fmt.Fprintf(out, "Restored %s, %s and %s, as cluster %s had them at %s.\n",
-		print.Count(b.keys, "key"), print.Count(b.leases, "lease"), print.Count(b.Users, "user"),
+		words.Count(b.keys, "key"), words.Count(b.leases, "lease"), words.Count(b.Users, "user"),
 		syntax.Quote(b.Cluster), b.Time.Format(time.RFC3339))
 	if b.keys < b.Count {
 		fmt.Fprintf(out, "Left out %s that expired since, and %s of locks and elections.\n",
-			print.Count(b.expired, "key"), print.Count(b.Locks, "key"))
+			words.Count(b.expired, "key"), words.Count(b.Locks, "key"))
 	}
 	switch {
 	case otherCA:

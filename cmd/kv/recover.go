@@ -128,7 +128,7 @@ func (s survivor) Text() string {
 	}
 	lost := s.otherVoters()
 	text := fmt.Sprintf("%s has %s at revision %d of cluster %s.\nIts last log entry has term %d and index %d%s.\n",
-		s.Member, print.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
+		s.Member, words.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
 	switch {
 	case s.Removed:
 		text += s.Member + " is marked as removed. If its cluster still exists, that cluster has newer data.\n" +

@@ -22,24 +22,9 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	defer stop()
 	shared := command.Of[connection](session.Env.State)
 	shared.ctx = ctx
-	declined := false
+	person := &singlePerson{editor: editor, ctx: ctx, command: c, connection: shared, wasTyped: s.typed()}
 	if !c.RunsScript {
-		session.Env.Typed = s.typed()
-		session.Env.Confirm = func(question string) bool {
-			asks := editor.used || s.typed()
-			if asks && asksAboutCluster(c) {
-				shared.nameCluster(s.remarks())
-			}
-			declined = asks && !s.ask(ctx, question)
-			return !declined
-		}
-		if repl.Terminal(s.in, s.out) {
-			session.Env.EditFile = editor.edit
-			session.Env.Edit = func(text []byte) ([]byte, error) { return editor.edit("", text) }
-			session.Env.Offer = func(question string) bool {
-				return (!editor.used && !s.typed()) || s.offer(ctx, question)
-			}
-		}
+		session.Env.Person = person
 	}
 	single := command.Of[singleAddress](session.Env.State)
 	single.forPerson = !c.RunsScript && s.typedAs() != ""
@@ -48,7 +33,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 		_ = session.Err.Line(print.Dim(advice)) // there is nowhere to report it
 	}
 	interrupted := ctx.Err() != nil && !c.EndsBySignal
-	if code == print.ExitOK && (declined || interrupted) {
+	if code == print.ExitOK && (person.declined || interrupted) {
 		code = print.ExitFailed
 	}
 	if code != print.ExitOK {
@@ -58,6 +43,33 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	shared.updateCredentials(ctx)
 	return code
 }
+
+// singlePerson is the command.Person of a single command. It is asked only if a person is known to be there: they have
+// typed the command, or have used the editor.
+type singlePerson struct {
+	*editor
+	ctx        context.Context
+	command    *command.Command
+	connection *connection
+	wasTyped   bool
+	declined   bool // the last question
+}
+
+func (p *singlePerson) Interactive() bool { return false }
+func (p *singlePerson) Typed() bool       { return p.wasTyped }
+func (p *singlePerson) HasEditor() bool   { return repl.Terminal(p.in, p.out) }
+func (p *singlePerson) Above(string)      {}
+func (p *singlePerson) isThere() bool     { return p.used || p.typed() }
+
+func (p *singlePerson) Confirm(question string) bool {
+	if p.isThere() && asksAboutCluster(p.command) {
+		p.connection.nameCluster(p.remarks())
+	}
+	p.declined = p.isThere() && !p.ask(p.ctx, question)
+	return !p.declined
+}
+
+func (p *singlePerson) Offer(question string) bool { return !p.isThere() || p.offer(p.ctx, question) }
 
 // asksAboutCluster reports whether the questions of a command are about keys, users or members. The programs of kv ask
 // about contexts and logins, and a command that overwrites something outside the cluster asks about a file.

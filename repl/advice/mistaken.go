@@ -141,7 +141,7 @@ func (l *Line) doubtArguments(err error) error {
 	}
 	switch {
 	case doubt == "":
-	case err == nil && l.Env.Typed:
+	case err == nil && l.Env.Typed():
 		if !l.Env.Confirm(doubt + ". Continue?") {
 			return errors.New("nothing was done")
 		}

@@ -16,6 +16,11 @@ import (
 
 // Env is what commands may use. The session that runs a command owns it.
 type Env struct {
+	// Person has given the command, Output is where it prints, and Shell runs other commands for it.
+	Person
+	Output
+	Shell
+
 	// Client is the cluster.
 	Client *client.Client
 	// Playground runs the nodes of the cluster; nil for a cluster elsewhere.
@@ -29,54 +34,12 @@ type Env struct {
 	In io.Reader
 	// Piped: In is a pipe or a file that was given to this very command, as in `echo hi | kv put k`.
 	Piped bool
-	// Typed: a person has typed this very command into another shell, so Confirm asks although there is no prompt.
-	Typed bool
 	// LineStart goes before each command that advice shows. For a single command it is kv with the flags that choose
 	// the cluster, such as "kv -addr db1:8080 ", and in a shell it is empty.
 	LineStart string
 
 	// Screen: a person reads the answer, and no program does. Long lists stop early there.
 	Screen bool
-	// Value returns the value of a variable of the session.
-	Value func(name string) (string, error)
-	// Ask runs another command, written as at the prompt, and returns its answer. Any goroutine may call it.
-	Ask func(ctx context.Context, text string) (any, error)
-	// Parse reads a command, written as in a script, without running it. Any goroutine may call it.
-	Parse func(text string) (*Parsed, error)
-	// Run runs other commands as if they had been typed: it prints their answers and errors, and returns the exit code.
-	Run func(ctx context.Context, text string) int
-	// Print prints an answer now, before the command ends.
-	Print func(answer any) error
-	// Confirm asks the person a yes-or-no question. Without a person it returns true.
-	Confirm func(question string) bool
-	// Offer is Confirm for a question whose default answer is yes, because a yes loses nothing.
-	// If it is nil, use Confirm.
-	Offer func(question string) bool
-	// Note prints a remark beside the answer: to the person or to standard error.
-	Note func(format string, args ...any)
-	// Warn prints a remark at once, while Note waits until the command has ended. It is nil where nothing is
-	// printed.
-	Warn func(text string)
-	// Progress shows how far a long command has come, and "" removes that before the command prints or asks anything.
-	// Calls must not overlap. It is nil where nothing is printed.
-	Progress func(text string)
-	// Above prints text above the line that is being typed, from any goroutine; nil unless
-	// a person types at a prompt.
-	Above func(text string)
-	// Edit lets the person change a text in their editor; nil without a person. If the editor fails after it has saved
-	// another text, Edit returns both that text and the error.
-	Edit func(text []byte) ([]byte, error)
-	// EditFile is Edit in a file that has the extension of a name, such as a key. If it is nil, use Edit.
-	EditFile func(name string, text []byte) ([]byte, error)
-	// Program runs a program through the Host, as Host.Run does, and returns its exit code. It inherits the cluster, gets
-	// the signals that would end the command, and writes where the answer goes. It is nil outside of a running command.
-	Program func(ctx context.Context, p Program) (code int, err error)
-
-	// Serve runs commands for somebody who has no access to this machine. It prints their answers and errors, and
-	// returns the exit code. Any goroutine may call it.
-	Serve func(ctx context.Context, g Guest, text string) int
-	// Complete returns the words that may follow words and begin with part, for the same people: it names no files.
-	Complete func(ctx context.Context, words []string, part string) []string
 	// Remote runs a command that needs a playground in that of another process; nil if there is none. If addresses are
 	// given, it must be the playground at them.
 	Remote func(ctx context.Context, g Guest, line string, addresses []string) error
@@ -86,6 +49,38 @@ type Env struct {
 
 	// State outlives the command and ends with the session.
 	State *State
+}
+
+// Output is where a command prints besides its answer.
+type Output interface {
+	// Print prints an answer now, before the command ends.
+	Print(answer any) error
+	// Note prints a remark once the command has ended: to the person or to standard error.
+	Note(format string, args ...any)
+	// Warn prints a remark at once.
+	Warn(text string)
+	// Progress shows how far a long command has come, and "" removes that before the command prints or asks anything.
+	// Calls must not overlap.
+	Progress(text string)
+	// Program runs a program through the Host, and returns its exit code. The program inherits the cluster, gets the
+	// signals that would end the command, and writes where the answer goes.
+	Program(ctx context.Context, p Program) (code int, err error)
+}
+
+// Shell is the session in which a command runs. Any goroutine may call Ask, Parse and Serve.
+type Shell interface {
+	// Value returns the value of a variable of the session.
+	Value(name string) (string, error)
+	// Ask runs another command, written as at the prompt, and returns its answer.
+	Ask(ctx context.Context, text string) (any, error)
+	// Parse reads a command, written as in a script, without running it.
+	Parse(text string) (*Parsed, error)
+	// Run runs other commands as if they had been typed. It prints their answers and errors, and returns the exit code.
+	Run(ctx context.Context, text string) int
+	// Serve is Run for somebody who has no access to this machine.
+	Serve(ctx context.Context, g Guest, text string) int
+	// Complete returns the words that may follow words and begin with part. It is for guests, so it names no files.
+	Complete(ctx context.Context, words []string, part string) []string
 }
 
 // Program is a line for the operating system's shell.
@@ -114,19 +109,15 @@ type Guest struct {
 	// Columns, unless it is 0, makes Out a terminal of this width: answers fit it, control characters are escaped, and
 	// `every` erases its last answer.
 	Columns int
-	// Confirm and Above are those of Env.
-	Confirm func(question string) bool
-	Above   func(text string)
+	// Person answers the questions of the commands. It is Nobody for a program.
+	Person Person
 }
-
-// Person reports whether a person types the commands.
-func (e *Env) Person() bool { return e.Above != nil }
 
 // IsGuest reports whether the commands come from a Guest, such as the page. They reach neither files nor programs.
 func (e *Env) IsGuest() bool { return e.Host == nil }
 
 // AtPrompt reports whether a person types the commands at the prompt of the shell, and not on the page.
-func (e *Env) AtPrompt() bool { return e.Person() && !e.IsGuest() }
+func (e *Env) AtPrompt() bool { return e.Interactive() && !e.IsGuest() }
 
 // State keeps what commands remember between two lines: one value of each type. It is safe for concurrent use; the
 // values must be, too.

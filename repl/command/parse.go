@@ -27,13 +27,8 @@ type Parsed struct {
 // dash or two; "--" ends them. If the command wraps another one, its flags end at the first
 // argument. A flag takes one value, which is not empty; see Allow. common defines flags that
 // all commands share; it may be nil. The error is a *UsageError, or flag.ErrHelp after -help.
-func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, args []string, err error) {
-	run, parsed, err := c.Read(words, common)
-	return run, parsed.Args, err
-}
-
-// Read is Parse, but also returns the flags. With an error, Parsed has what was read.
-func (c *Command) Read(words []string, common func(*flag.FlagSet)) (run Run, parsed Parsed, err error) {
+// With an error, Parsed has what was read.
+func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, parsed Parsed, err error) {
 	f, run := c.flags(common)
 	translate := c.translator(f)
 	call := &Call{Run: run, Words: words}

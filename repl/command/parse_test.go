@@ -41,8 +41,8 @@ func TestParse(t *testing.T) {
 		"a -x":               "put: unknown flag -x; to pass it as text, put -- before it",
 		"a b -x":             "put: unknown flag -x; here you can use -prev, -sort and -ttl",
 	} {
-		_, args, err := put.Parse(strings.Fields(line), nil)
-		got := set.String() + strings.Join(args, " ")
+		_, parsed, err := put.Parse(strings.Fields(line), nil)
+		got := set.String() + strings.Join(parsed.Args, " ")
 		if err != nil {
 			got = err.Error()
 		}
@@ -54,8 +54,8 @@ func TestParse(t *testing.T) {
 		}
 	}
 	every := &Command{Name: "every", Args: "TIME COMMAND…", New: func(f *flag.FlagSet) Run { f.Int("n", 0, ""); return nil }}
-	if _, args, err := every.Parse(strings.Fields("-n 2 1s get -stale a"), nil); err != nil || !slices.Equal(args, []string{"1s", "get", "-stale", "a"}) {
-		t.Errorf("%q, %v", args, err)
+	if _, parsed, err := every.Parse(strings.Fields("-n 2 1s get -stale a"), nil); err != nil || !slices.Equal(parsed.Args, []string{"1s", "get", "-stale", "a"}) {
+		t.Errorf("%q, %v", parsed.Args, err)
 	}
 	if _, _, err := every.Parse([]string{"1s"}, nil); err == nil || err.Error() != "every: COMMAND is missing" {
 		t.Error(err)
@@ -91,7 +91,7 @@ func TestRead(t *testing.T) {
 		"-rev 2 -rev 2 a":  "{get [a] map[rev:2]}",
 		"-stale -- -at":    "{get [-at] map[stale:true]}",
 	} {
-		_, parsed, err := get.Read(strings.Fields(line), nil)
+		_, parsed, err := get.Parse(strings.Fields(line), nil)
 		got := fmt.Sprintf("{%s %s %s}", parsed.Name, parsed.Args, parsed.Flags)
 		if err != nil || got != want {
 			t.Errorf("%q: %s, %v; want %s", line, got, err, want)

@@ -49,8 +49,8 @@ func TestPaths(t *testing.T) {
 		if strings.Contains(line, `\`) { // the name of a user of Windows has a domain, and cannot follow a ~
 			continue
 		}
-		_, args, err := save.Parse(strings.Fields(line), nil)
-		got := value + strings.Join(args, " ")
+		_, parsed, err := save.Parse(strings.Fields(line), nil)
+		got := value + strings.Join(parsed.Args, " ")
 		if err != nil {
 			got = "refused"
 		}

@@ -69,7 +69,7 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 	case r == nil:
 		return nil, judge.ErrNoLesson
 	}
-	return nil, r.send(ctx, env, judge.Learn{Word: word, Person: env.Person(), Temporary: env.Playground.Temporary()})
+	return nil, r.send(ctx, env, judge.Learn{Word: word, Person: env.Interactive(), Temporary: env.Playground.Temporary()})
 }
 
 // begin starts a lesson on a fresh or a repaired cluster, and plays it up to a step. That counts from 1, and 0 is the
@@ -98,7 +98,7 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 		c.reached = l
 	}
 	r := &run{env: env, lesson: bound, fresh: fresh}
-	r.start(ctx, judge.New(played, at, env.Person(), time.Now()))
+	r.start(ctx, judge.New(played, at, env.Interactive(), time.Now()))
 	c.run.Store(r)
 	return nil
 }

@@ -27,7 +27,7 @@ func TestSavedLesson(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		env := &command.Env{Host: &command.Host{}, State: new(command.State)}
+		env := &command.Env{Person: command.Nobody{}, Host: &command.Host{}, State: new(command.State)}
 		if got, err := find(env, file); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: %+v, %v", text, got, err)
 		}

@@ -4,9 +4,9 @@ import (
 	"embed"
 	"sync"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/lessons/lessonfile"
-	"kv/repl/print"
 )
 
 // lesson is a file in its place in the course.
@@ -71,6 +71,6 @@ func (l *lesson) warn(env *command.Env) {
 		env.Note("%s:%d: warning: %s", l.File, s.Line, s.Text)
 	}
 	if len(slips) > mostSlips {
-		env.Note("%s: %s more", l.File, print.Count(len(slips)-mostSlips, "warning"))
+		env.Note("%s: %s more", l.File, words.Count(len(slips)-mostSlips, "warning"))
 	}
 }

@@ -179,12 +179,12 @@ func (s *student) changeEnv(change func(*command.Env)) {
 func (s *student) atPrompt() {
 	above := make(chan string, 10_000)
 	s.above = above
-	s.changeEnv(func(env *command.Env) { env.Above = func(text string) { above <- text } })
+	s.changeEnv(func(env *command.Env) { transcript.PersonIn(env).Hears = func(text string) { above <- text } })
 }
 
 // inScript makes the student a script, which is asked nothing.
 func (s *student) inScript() {
-	s.changeEnv(func(env *command.Env) { env.Above = nil })
+	s.changeEnv(func(env *command.Env) { transcript.PersonIn(env).Hears = nil })
 }
 
 // awaits returns when the course has printed a text.
@@ -351,7 +351,7 @@ func TestGoOnElsewhere(t *testing.T) {
 		s := newStudent(t)
 		s.types("learn race")
 		var answers bytes.Buffer
-		guest := command.Guest{Out: &answers, Confirm: func(string) bool { return true }}
+		guest := command.Guest{Out: &answers, Person: command.Nobody{}}
 		if code := s.session.Env.Serve(t.Context(), guest, "learn skip; learn skip"); code != print.ExitOK ||
 			!regexp.MustCompile(`^> put stock 9 -if-rev \d+\nOK`).Match(answers.Bytes()) {
 			t.Errorf("exit code %d\n%s", code, &answers)

@@ -15,6 +15,7 @@ import (
 	"kv/repl/lessons/judge"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/session"
+	"kv/repl/shelltest/transcript"
 
 	"kv/repl/print"
 )
@@ -43,7 +44,7 @@ func (s *student) isAt(step int) {
 func (s *student) answers(yes bool) *[]string {
 	asked := new([]string)
 	s.changeEnv(func(env *command.Env) {
-		env.Confirm = func(question string) bool {
+		transcript.PersonIn(env).Confirms = func(question string) bool {
 			*asked = append(*asked, question)
 			return yes
 		}
@@ -195,7 +196,7 @@ func TestWaiting(t *testing.T) {
 func TestEndedLie(t *testing.T) {
 	asPerson(t, func(s *student) {
 		var out strings.Builder
-		guest := command.Guest{Out: &out, Columns: 80, Above: func(string) {}}
+		guest := command.Guest{Out: &out, Columns: 80, Person: &transcript.Person{Hears: func(string) {}}}
 		s.session.Env.Serve(s.t.Context(), guest, "lie n2 disk; lie n3 disk; heal n1; heal n3")
 		if got := out.String(); strings.Count(got, "no longer lies") != 1 || !strings.Contains(got, "`lie n3 disk`.") {
 			s.t.Errorf("the answers are\n%s", got)
@@ -408,7 +409,7 @@ func TestVanishInSlowMotion(t *testing.T) {
 		s.types("learn vanish; hold -pace 100ms; partition n1 n2")
 		written := make(chan int)
 		go func() {
-			guest := command.Guest{Out: new(strings.Builder), Confirm: func(string) bool { return true }}
+			guest := command.Guest{Out: new(strings.Builder), Person: command.Nobody{}}
 			written <- s.session.Env.Serve(s.t.Context(), guest, "put pet cat -at n1")
 		}()
 		s.types("expect log n2 contains pet within 1m; expect log n3 contains 'start of term 3' within 2m; heal")

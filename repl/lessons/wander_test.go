@@ -16,6 +16,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
+	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 
@@ -60,8 +61,8 @@ func newWanderer(t *testing.T, l *lesson, seed int) *wanderer {
 	w.session.Out.Out, w.session.Err.Out = w, w
 	w.session.Err.Terminal = true // only a terminal shows what a command is waiting for
 	w.changeEnv(func(env *command.Env) {
-		env.Above = func(text string) { fmt.Fprint(w, text) }
-		env.Confirm = func(question string) bool {
+		transcript.PersonIn(env).Hears = func(text string) { fmt.Fprint(w, text) }
+		transcript.PersonIn(env).Confirms = func(question string) bool {
 			fmt.Fprintln(w, question, "y")
 			return true
 		}

@@ -19,13 +19,10 @@ var beginsJSON = regexp.MustCompile(`^\s*(\{\s*["}\n]|\[[\s[]*([]"{\n\d-]|(true|
 // extension matches that of a file name.
 var extension = regexp.MustCompile(`\.[A-Za-z][A-Za-z0-9]{0,15}$`)
 
-// Edit is EditFile for a text without a name.
-func (e *Editor) Edit(text []byte) ([]byte, error) { return e.EditFile("", text) }
-
-// EditFile opens text in the editor that $VISUAL or $EDITOR names, or in vi (Notepad on Windows), and returns the
-// edited text. If the editor fails after it has saved another text, EditFile returns both that text and the error: vi
-// ends with exit code 1 after a failed search. Call EditFile between two calls of Read.
-func (e *Editor) EditFile(name string, text []byte) ([]byte, error) {
+// Edit opens text in the editor that $VISUAL or $EDITOR names, or in vi (Notepad on Windows), and returns the
+// edited text. If the editor fails after it has saved another text, Edit returns both that text and the error: vi
+// ends with exit code 1 after a failed search. Call Edit between two calls of Read.
+func (e *Editor) Edit(name string, text []byte) ([]byte, error) {
 	dir, err := safefile.TempDir("kv-edit-") // removed with all that the editor leaves in it
 	if err != nil {
 		return nil, fmt.Errorf("create temporary directory: %w", err)
@@ -84,7 +81,7 @@ func withoutAdditions(saved, original []byte) []byte {
 
 // editLine returns a line as $EDITOR has saved it. The line runs only after Enter, so a failure is just reported.
 func (e *Editor) editLine(text string) string {
-	edited, err := e.Edit([]byte(text))
+	edited, err := e.Edit("", []byte(text))
 	if err != nil {
 		e.Above(err.Error())
 	}

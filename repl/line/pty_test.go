@@ -280,7 +280,7 @@ func TestExternalEditor(t *testing.T) {
 	t.Setenv("VISUAL", "")
 	t.Setenv("EDITOR", editorFromAToB)
 	x.expect("put a\x18\x05!\r", "put b!")
-	if edited, err := x.editor.Edit([]byte("a\n")); string(edited) != "b\n" || err != nil {
+	if edited, err := x.editor.Edit("", []byte("a\n")); string(edited) != "b\n" || err != nil {
 		t.Errorf("got %q, %v", edited, err)
 	}
 	t.Setenv("EDITOR", editorThatFails)
@@ -292,7 +292,7 @@ func TestExternalEditor(t *testing.T) {
 func TestEditorThatSavesAndFails(t *testing.T) {
 	x := newTerminal(t, 80, 24)
 	t.Setenv("VISUAL", editorThatSavesAndFails(t))
-	if edited, err := x.editor.Edit([]byte("a")); string(edited) != "b" || err == nil {
+	if edited, err := x.editor.Edit("", []byte("a")); string(edited) != "b" || err == nil {
 		t.Errorf("got %q, %v", edited, err)
 	}
 	x.expect("a\x18\x05\r", "b")

@@ -83,9 +83,10 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 	defer s.removeJob(id)
 	j.send = stream(w)
 	j.reply(reply{ID: id})
-	guest := command.Guest{Out: j, Columns: min(max(req.Columns, leastColumns), mostColumns), Confirm: j.confirm, Above: s.above}
+	columns := min(req.Columns, mostColumns)
+	guest := command.Guest{Out: j, Columns: max(columns, leastColumns), Person: visitor{job: j, shell: s.env.Person}}
 	if req.Format != "" {
-		guest = command.Guest{Out: j, Err: errorsOf{j}, Format: req.Format, Columns: min(req.Columns, mostColumns), Confirm: func(string) bool { return true }}
+		guest = command.Guest{Out: j, Err: errorsOf{j}, Format: req.Format, Columns: columns, Person: command.Nobody{}}
 	}
 	j.reply(s.serve(j.ctx, guest, req.Line))
 }
@@ -157,12 +158,18 @@ func (s *server) removeJob(id uint64) {
 	delete(s.jobs, id)
 }
 
-// above prints what a command tells later above the prompt of the shell, if it has one.
-func (s *server) above(text string) {
-	if s.env.Above != nil {
-		s.env.Above(text)
-	}
+// visitor is the command.Person on the page.
+type visitor struct {
+	command.Nobody
+	job   *job
+	shell command.Person // at the shell that serves the page
 }
+
+func (visitor) Interactive() bool              { return true }
+func (v visitor) Confirm(question string) bool { return v.job.confirm(question) }
+
+// Above prints what a command tells later above the prompt of the shell, if it has one.
+func (v visitor) Above(text string) { v.shell.Above(text) }
 
 // reply sends a part of the answer, and cancels the command if nobody reads it.
 func (j *job) reply(r reply) {
@@ -176,7 +183,7 @@ func (j *job) reply(r reply) {
 	}
 }
 
-// confirm implements command.Guest.Confirm.
+// confirm asks the visitor a question.
 func (j *job) confirm(question string) bool {
 	j.reply(reply{Question: question})
 	select {

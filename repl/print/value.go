@@ -75,9 +75,6 @@ func (s State) String() string {
 // MarshalJSON implements json.Marshaler.
 func (s State) MarshalJSON() ([]byte, error) { return json.Marshal(s.Word) }
 
-// Count writes a number with its noun: Count(2, "key") is "2 keys".
-func Count[N ~int | ~uint64 | ~uint32](n N, noun string) string { return words.Count(n, noun) }
-
 // clock is how tables show a moment.
 const clock = "15:04:05.000"
 

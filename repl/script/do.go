@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"kv/repl/advice"
@@ -20,23 +19,16 @@ import (
 // shall end. alone says that the command is the only one of its line.
 func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Origin, alone bool) (code int, exit bool) {
 	defer waiting.Hold(ctx)() // of a command that runs this one
-	var notes []string
+	out := s.newOutput(ctx)
 	result := session.Result{Began: time.Now()}
 	env := *s.Env
 	env.Client = s.Connection().Client
-	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	env.Confirm = func(question string) bool {
-		asked := time.Now()
-		yes := s.Env.Confirm(question)
-		result.Began = result.Began.Add(time.Since(asked)) // the time of a person is not the command's
-		result.Declined = result.Declined || !yes
-		return yes
-	}
+	env.Output, env.Person = out, questioned{env.Person, out, &result}
 	env.Screen = s.Out.Format == print.Table
 
 	observed := &session.Command{Env: &env, Text: st.Text, Refused: true}
 	c, err := s.execute(&env, st, from, func(c *call) error {
-		observed.Parsed, observed.Refused = c.parsed, false
+		observed.Parsed, observed.Refused, c.out = c.parsed, false, out
 		ctx := session.AllowBackground(ctx, alone && s.canRunInBackground(c))
 		return s.attend(ctx, observed, c, func() time.Duration { return time.Since(result.Began) })
 	})
@@ -45,7 +37,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 		observed.Begin(ctx)
 	}
 	s.spoilBlock(err)
-	for _, note := range notes {
+	for _, note := range out.notes {
 		_ = s.Err.Line(print.Visible(note)) // there is nowhere else to report it
 	}
 	result.Answer, result.Err = c.answer, err
@@ -56,24 +48,17 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	return s.conclude(err, st.Line, c.format), false
 }
 
-// warnKey gives the Env.Warn of a command to the commands that it asks, such as the `add` in `set n = add`.
-type warnKey struct{}
-
 // attend runs a call and prints its answer. Meanwhile it shows the call's progress, or what it is waiting for. took
 // returns the time that the call has taken.
 func (s *Session) attend(ctx context.Context, observed *session.Command, c *call, took func() time.Duration) error {
 	env := observed.Env
 	remarks := *s.Err
 	remarks.Format = cmp.Or(c.format, remarks.Format)
-	env.Progress = remarks.Progress()
+	c.out.progress = remarks.Progress()
 	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen(), waitingStyle(env, remarks.Format))
 	defer line.End()
-	holdWhileAsking(ctx, env)
-	env.Warn = func(text string) {
-		defer waiting.Hold(ctx)()
-		_ = s.Err.Line(print.Visible(text)) // there is nowhere else to report it
-	}
-	ctx = context.WithValue(ctx, warnKey{}, env.Warn)
+	c.out.ctx = ctx
+	ctx = context.WithValue(ctx, outputKey{}, c.out)
 	observed.JSON = remarks.Format == print.JSON || remarks.Format == print.JSONLines
 	ctx = observed.Begin(ctx)
 
@@ -82,7 +67,7 @@ func (s *Session) attend(ctx context.Context, observed *session.Command, c *call
 		if goesOn, ok := answer.(session.BackgroundAnswer); ok {
 			return session.WatchesIn(env).Start(env, goesOn, p)
 		}
-		if s.Env.Person() || p.Format != print.Table {
+		if s.Env.Interactive() || p.Format != print.Table {
 			return p.Value(answer, took())
 		}
 		return p.Value(answer, 0)
@@ -98,9 +83,9 @@ func (s *Session) attend(ctx context.Context, observed *session.Command, c *call
 // terminal themselves.
 func (s *Session) waitingScreen() *print.Printer {
 	switch {
-	case s.Env.IsGuest() && s.Env.Person():
+	case s.Env.IsGuest() && s.Env.Interactive():
 		return s.Out
-	case s.Env.Person() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
+	case s.Env.Interactive() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
 		return s.Err
 	}
 	return nil
@@ -110,41 +95,12 @@ func (s *Session) waitingScreen() *print.Printer {
 // too, and shares it with other programs.
 func waitingStyle(env *command.Env, format print.Format) waiting.Style {
 	switch {
-	case env.Person(), env.Typed && format == print.Table:
+	case env.Interactive(), env.Typed() && format == print.Table:
 		return waiting.Redrawn
 	case onWindows && format == print.Table: // Windows cannot tell who has typed a command
 		return waiting.Once
 	}
 	return waiting.Hidden
-}
-
-// holdWhileAsking keeps the waiting line away while a command prints, asks a question or runs an editor.
-func holdWhileAsking(ctx context.Context, env *command.Env) {
-	if !waiting.Attended(ctx) {
-		return
-	}
-	env.Print, env.Confirm, env.Offer = held(ctx, env.Print), held(ctx, env.Confirm), held(ctx, env.Offer)
-	if edit, editFile := env.Edit, env.EditFile; edit != nil && editFile != nil {
-		env.Edit = func(text []byte) ([]byte, error) {
-			defer waiting.Hold(ctx)()
-			return edit(text)
-		}
-		env.EditFile = func(name string, text []byte) ([]byte, error) {
-			defer waiting.Hold(ctx)()
-			return editFile(name, text)
-		}
-	}
-}
-
-// held returns a function that calls f while the waiting line is held, or nil if f is nil.
-func held[In, Out any](ctx context.Context, f func(In) Out) func(In) Out {
-	if f == nil {
-		return nil
-	}
-	return func(in In) Out {
-		defer waiting.Hold(ctx)()
-		return f(in)
-	}
 }
 
 // canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.

@@ -15,6 +15,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/internal/textfile"
+	"kv/internal/words"
 	"kv/repl/advice"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -143,7 +144,7 @@ func (s *Session) echo(line string) {
 func (s *Session) Verdict(name string, code int, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	met := print.Count(s.met, "expectation")
+	met := words.Count(s.met, "expectation")
 	switch {
 	case code != print.ExitOK:
 		_ = s.Err.Line(fmt.Sprintf("%s  %s: exit code %d after %s and %s", color.RedString("FAIL"), filepath.Base(name), code, met, print.Duration(took)))

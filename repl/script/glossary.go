@@ -28,7 +28,7 @@ type Term struct {
 // FindTerm returns a word. Letter case, the plural and what separates its parts do not matter: "commit index" is commitIndex.
 func FindTerm(name string) (Term, bool) {
 	matches := func(known string) bool { return known != "" && bare(known) == bare(name) }
-	for _, w := range words {
+	for _, w := range glossary {
 		if matches(w.Name) || slices.ContainsFunc(strings.Split(w.also, ","), matches) {
 			return w, true
 		}
@@ -64,7 +64,7 @@ func (w Term) Draw(width int) string {
 type TermList []Term
 
 // Terms returns the words, each after those that it builds on.
-func Terms() TermList { return slices.Clone(words) }
+func Terms() TermList { return slices.Clone(glossary) }
 
 // Names returns the words as they are written.
 func (l TermList) Names() []string {

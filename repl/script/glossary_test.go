@@ -6,7 +6,7 @@ import (
 )
 
 func TestEachNameHasOneWord(t *testing.T) {
-	for _, w := range words {
+	for _, w := range glossary {
 		for _, name := range strings.FieldsFunc(w.Name+","+w.also, func(r rune) bool { return r == ',' }) {
 			if found, _ := FindTerm(name); found.Name != w.Name {
 				t.Errorf("%q is explained by %q, not by %q", name, found.Name, w.Name)

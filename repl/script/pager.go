@@ -51,7 +51,7 @@ func (p *pager) showsColors() bool { return job.ProgramName(p.name) == "less" }
 // pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
 // the program.
 func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
-	atPrompt := s.Env.Person() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
+	atPrompt := s.Env.Interactive() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
 	if !c.Paged || !atPrompt || c.reader != "" || os.Getenv("TERM") == "dumb" {
 		return nil
 	}
@@ -75,8 +75,8 @@ func (s *Session) runPaged(ctx context.Context, env *command.Env, c *call, show 
 	if p == nil {
 		return s.run(ctx, env, c, func(answer any) error { return show(*s.Out, answer) })
 	}
-	progress := env.Progress
-	env.Progress = func(text string) {
+	progress := c.out.progress
+	c.out.progress = func(text string) {
 		if !p.started() {
 			progress(text)
 		}

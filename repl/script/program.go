@@ -12,31 +12,30 @@ import (
 	"kv/repl/waiting"
 )
 
-// programRunner returns the implementation of command.Env.Program. Programs write to the reader, unless that is nil.
-func (s *Session) programRunner(r *reader) func(context.Context, command.Program) (int, error) {
-	return func(ctx context.Context, p command.Program) (int, error) {
-		cmd, err := s.Env.Host.Shell(p.Line, s.script.arguments()...)
-		if err != nil {
+// Program implements command.Output.
+func (o *output) Program(ctx context.Context, p command.Program) (int, error) {
+	s, r := o.session, o.reader
+	cmd, err := s.Env.Host.Shell(p.Line, s.script.arguments()...)
+	if err != nil {
+		return 0, err
+	}
+	if len(p.Args) > 0 {
+		cmd.Path, cmd.Args, cmd.Err = p.Args[0], p.Args, nil
+	}
+	cmd.Env = s.programEnvironment(true, p.Variables)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.In, s.Out.Out, s.Err.Out
+	if p.In == nil && s.Env.Interactive() {
+		cmd.Stdin = os.Stdin
+	}
+	if r != nil {
+		var pipe io.Writer
+		if pipe, err = r.input(); err != nil {
 			return 0, err
 		}
-		if len(p.Args) > 0 {
-			cmd.Path, cmd.Args, cmd.Err = p.Args[0], p.Args, nil
-		}
-		cmd.Env = s.programEnvironment(true, p.Variables)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = p.In, s.Out.Out, s.Err.Out
-		if p.In == nil && s.Env.Person() {
-			cmd.Stdin = os.Stdin
-		}
-		if r != nil {
-			var pipe io.Writer
-			if pipe, err = r.input(); err != nil {
-				return 0, err
-			}
-			cmd.Stdout, cmd.Stderr = pipe, r.cmd.Stderr
-		}
-		defer waiting.Hold(ctx)()
-		return job.Supervise(ctx, cmd, job.Terms{Stop: p.Stop, LockTTL: p.LockTTL})
+		cmd.Stdout, cmd.Stderr = pipe, r.cmd.Stderr
 	}
+	defer waiting.Hold(ctx)()
+	return job.Supervise(ctx, cmd, job.Terms{Stop: p.Stop, LockTTL: p.LockTTL})
 }
 
 // programEnvironment returns the environment of a program: that of this process, then the cluster, the variables of the

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"kv/internal/words"
 	"kv/repl/command"
-	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -70,7 +70,7 @@ func (b *blockStatus) Status() string {
 	if open == nil {
 		return ""
 	}
-	return "txn: " + print.Count(len(open.lines), "line")
+	return "txn: " + words.Count(len(open.lines), "line")
 }
 
 // collects reports whether a statement opens a transaction or belongs to the open one.
@@ -93,7 +93,7 @@ func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) 
 		if next, answer, err = s.editBlock(*open, st.Words); err != nil {
 			return new(call), err
 		}
-	} else if env.Person() {
+	} else if env.Interactive() {
 		env.Note("The transaction is open. Type its lines: if, put, get, delete, list, else. " +
 			"Then `commit` sends them, and `abort` discards them.")
 	}
@@ -159,7 +159,7 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 	run := c.run
 	c.run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		answer, err := run(ctx, env, args)
-		if err == nil || !env.Person() || s.script != nil {
+		if err == nil || !env.Interactive() || s.script != nil {
 			s.block.Store(nil)
 		}
 		return answer, err
@@ -169,14 +169,14 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 
 // spoilBlock keeps a script from committing the open transaction after an error.
 func (s *Session) spoilBlock(err error) {
-	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Person() || s.script != nil) {
+	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Interactive() || s.script != nil) {
 		s.block.Store(&block{b.command, b.lines, true})
 	}
 }
 
 // endScript returns the exit code of a script, which fails if it leaves a transaction open.
 func (s *Session) endScript(code int) int {
-	if s.Env.Person() || s.block.Swap(nil) == nil || code != 0 {
+	if s.Env.Interactive() || s.block.Swap(nil) == nil || code != 0 {
 		return code
 	}
 	return s.conclude(command.Misuse("`txn` is not followed by `commit`, so nothing was sent"), 0, "")

@@ -5,7 +5,7 @@ import "kv/repl/syntax"
 // This file turns what a person has typed into the language of scripts.
 
 // typed reports whether a person types the commands at a prompt.
-func (s *Session) typed() bool { return s.script == nil && (s.Env.Person() || s.asked) }
+func (s *Session) typed() bool { return s.script == nil && (s.Env.Interactive() || s.asked) }
 
 // keepJSON returns commands in which the JSON that a person has typed is read as it is. A script keeps its meaning.
 func (s *Session) keepJSON(text string) (string, error) {

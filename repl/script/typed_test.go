@@ -27,7 +27,8 @@ func FuzzTyped(f *testing.F) {
 		}
 		table := command.Table{{Commands: []*command.Command{{Name: "put", Args: "KEY [VALUE]", New: keep}, {Name: "txn", Args: "BLOCK", New: keep}}}}
 		out := &print.Printer{Out: io.Discard, Format: print.Plain}
-		s := New(&command.Env{Above: func(string) {}}, table, out, out)
+		s := New(new(command.Env), table, out, out)
+		s.Env.Person = interactive{}
 		s.table[1].Commands = nil // those of the shell may run without end
 		s.Run(t.Context(), "put k "+value)
 		isJSON := json.Valid([]byte(value)) && strings.ContainsAny(value[:1], "{[") && strings.TrimSpace(value) == value
@@ -37,3 +38,7 @@ func FuzzTyped(f *testing.F) {
 		s.Run(t.Context(), value)
 	})
 }
+
+type interactive struct{ command.Nobody }
+
+func (interactive) Interactive() bool { return true }

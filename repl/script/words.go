@@ -1,6 +1,6 @@
 package script
 
-var words = TermList{
+var glossary = TermList{
 	{
 		Name: "Raft", also: "consensus", Command: "members", Lesson: "election", Paper: "§2, §5",
 		Meaning: "A way for nodes to agree on one order of all writes, even if some of them fail. They elect a leader, which " +

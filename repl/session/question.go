@@ -12,7 +12,7 @@ import (
 
 // IsAsked reports whether Env.Confirm asks a person. If it does not, a command sends no request that only its
 // question needs.
-func IsAsked(env *command.Env) bool { return env.Person() || env.Typed }
+func IsAsked(env *command.Env) bool { return env.Interactive() || env.Typed() }
 
 // NeedMajority returns the error of a cluster that has no majority, so that a person does not confirm a write that
 // cannot succeed. It waits for an election as the write would. It does nothing if no person is asked.

@@ -120,7 +120,7 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 	if errors.Is(err, kverr.ErrTransferring) && l.heldMessages() != "" { // the transfer lasts as long as the hold
 		isUnavailable = true
 	}
-	isUntrusted := errors.Is(err, client.ErrUntrusted) && l.env.Person()
+	isUntrusted := errors.Is(err, client.ErrUntrusted) && l.env.Interactive()
 	isMismatch, lookout := errors.Is(err, client.ErrClusterMismatch), condition.In(l.env)
 	switch {
 	case !l.isOfSession(failed):
@@ -146,7 +146,7 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 		return c, c.OtherCluster() != ""
 	}
 	// An error with advice of its own knows its cause, but an unready member cannot say which others are missing.
-	return c, kverr.AdviceOf(err) == "" || (c.IsUnready() && l.env.Person())
+	return c, kverr.AdviceOf(err) == "" || (c.IsUnready() && l.env.Interactive())
 }
 
 // isRefusal reports whether a typed command has failed at a member that serves no keys because another cluster calls

@@ -135,7 +135,7 @@ type checked struct {
 
 // String implements fmt.Stringer.
 func (c checked) String() string {
-	text := fmt.Sprintf("%s on %s", print.Count(c.Operations, "operation"), print.Count(c.Keys, "key"))
+	text := fmt.Sprintf("%s on %s", words.Count(c.Operations, "operation"), words.Count(c.Keys, "key"))
 	if c.Unknown > 0 {
 		text += fmt.Sprintf(" (%d with an unknown outcome)", c.Unknown)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/load"
@@ -191,7 +192,7 @@ type loadStarted struct {
 // Draw implements print.Drawer.
 func (s loadStarted) Draw(width int) string {
 	text := fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
-		print.Count(s.Clients, "client"), print.Count(s.keys, "key"), s.Rate)
+		words.Count(s.Clients, "client"), words.Count(s.keys, "key"), s.Rate)
 	return print.Wrap(text, width, 0)
 }
 

@@ -13,6 +13,7 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 
+	"kv/internal/words"
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/session"
@@ -144,7 +145,7 @@ func unsafeRemoval(name string, left condition.Quorum) error {
 		return kverr.Advise(err, "A cluster needs a voter. Add another member first.")
 	}
 	return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of %s would be reachable, which is no majority",
-		name, left.Reachable, print.Count(left.Voters, "voter"))
+		name, left.Reachable, words.Count(left.Voters, "voter"))
 }
 
 // isNoMember reports whether the leader says that no member has a name.
@@ -223,7 +224,7 @@ type taken struct {
 
 // Text implements print.Texter.
 func (t taken) Text() string {
-	return fmt.Sprintf("OK  snapshot of %s up to entry %d, %s; %s left in the log", t.Member, t.Index, t.Size, print.Count(t.Entries, "entry"))
+	return fmt.Sprintf("OK  snapshot of %s up to entry %d, %s; %s left in the log", t.Member, t.Index, t.Size, words.Count(t.Entries, "entry"))
 }
 
 // Plain implements print.Plainer.

@@ -59,7 +59,7 @@ func TestJoinAndRemove(t *testing.T) {
 		t.Cleanup(func() { n.Kill() })
 		s := transcript.Start(t, table(), 1)
 		asked, agree := "", false
-		s.Env.Confirm = func(question string) bool {
+		transcript.PersonIn(s.Env).Confirms = func(question string) bool {
 			asked = question
 			return agree
 		}

@@ -17,6 +17,7 @@ import (
 	"kv/repl/condition"
 	"kv/repl/session"
 
+	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/waiting"
 )
@@ -283,7 +284,7 @@ func (v view) judgeMajority(failed error) finding {
 	case !v.FromLeader && slices.ContainsFunc(v.links, Link.Failed):
 		return finding{warning, "majority", text + "; not all members reach each other", "Check the links below."}
 	case !v.FromLeader:
-		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other", q.Reachable, print.Count(q.Voters, "voter")),
+		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other", q.Reachable, words.Count(q.Voters, "voter")),
 			"If the election does not end, check the network between the nodes."}
 	case q.Tolerated() > 0:
 		return v.judgeTolerance(text, q.Tolerated())
@@ -362,11 +363,11 @@ func (v view) judgeMember(i int) (found []finding) {
 		found = append(found, finding{warning, m.Name, detail, v.unlessFaulty("Check the network between the nodes.")})
 	}
 	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !isStalled {
-		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
+		found = append(found, finding{warning, m.Name, words.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
 	}
 	mayHaveRestarted := !v.FromLeader && !v.Faults.Arranged // an arranged node begins with unapplied entries
 	if s := own.Value; mayHaveRestarted && condition.Unapplied(s) > 0 {
-		found = append(found, finding{warning, m.Name, "it restarted and has not applied the last " + print.Count(s.LastLogIndex-s.AppliedIndex, "entry") + " of its log",
+		found = append(found, finding{warning, m.Name, "it restarted and has not applied the last " + words.Count(s.LastLogIndex-s.AppliedIndex, "entry") + " of its log",
 			"It does so once there is a leader. Until then, stale reads and backups lack them."})
 	}
 	if !m.Voter {

@@ -13,6 +13,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/lab"
 
+	"kv/internal/words"
 	"kv/repl/condition"
 	"kv/repl/print"
 )
@@ -43,7 +44,7 @@ var leader = &command.Command{
 				text += " is known"
 			}
 			if h.Voters > 0 { // a member that has just started does not know them yet
-				text += fmt.Sprintf("; %d of %s reachable", h.Reachable, print.Count(h.Voters, "voter"))
+				text += fmt.Sprintf("; %d of %s reachable", h.Reachable, words.Count(h.Voters, "voter"))
 			}
 			return nil, kverr.ErrNoLeader.Withf("%s", text)
 		}

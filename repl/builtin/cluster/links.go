@@ -169,7 +169,7 @@ func (v view) judgeTolerance(text string, spare int) finding {
 	c := v.condition()
 	voters := condition.Names(c.Where(func(m condition.Member) bool { return m.Voter && m.InContact && !m.Idle }))
 	tolerated := min(spare, LinksTolerated(voters, c.Needed(), v.mayBeLinked))
-	claim := fmt.Sprintf("%s; %s tolerated", text, print.Count(tolerated, "more failure"))
+	claim := fmt.Sprintf("%s; %s tolerated", text, words.Count(tolerated, "more failure"))
 	const because, advice = ", because of the links between them", "Each voter must reach all other voters."
 	switch {
 	case tolerated == 0:

@@ -27,7 +27,7 @@ func noAnswer(env *command.Env, err error) error {
 // noList is the verdict of `health` if a node answers, but does not list the members.
 func noList(ctx context.Context, env *command.Env, err error) error {
 	text, advice := print.Describe(err).Error, kverr.From(err).Advice
-	if env.Person() {
+	if env.Interactive() {
 		c, _ := condition.In(env).Look(ctx, env) // the condition says if no member answers
 		switch cause, remedy := c.Cause(""); {
 		case c.Outlook() == condition.NoAnswer && c.OtherCluster() != "":

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
@@ -185,7 +186,7 @@ func (v view) judgeList() []finding {
 		listed := len(slices.DeleteFunc(slices.Clone(voters), isUnlisted))
 		if check.Value != nil && listed < v.quorum().Needed() {
 			detail := fmt.Sprintf("-peers of %s lists %d of %s, which is not a majority",
-				check.Member, listed, print.Count(len(voters), "voter"))
+				check.Member, listed, words.Count(len(voters), "voter"))
 			return []finding{{warning, "peers", detail, "Restart the nodes one at a time with -peers " +
 				print.ShellAddress(strings.Join(addresses, ",")) + ". Until then, do not run `kv init`: " +
 				"if the listed nodes have lost their data, it may create a second cluster."}}

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/repl/command"
 	"kv/repl/condition"
-	"kv/repl/print"
 )
 
 // topology is what a majority depends on. Learners do not count.
@@ -76,7 +76,7 @@ func (t *topology) apply(change Change) (loses bool, effect string) {
 		needed = "is"
 	}
 	effect = fmt.Sprintf("%d of %s would be reachable, %d %s needed. ",
-		after.Reachable, print.Count(after.Voters, "voter"), after.Needed(), needed)
+		after.Reachable, words.Count(after.Voters, "voter"), after.Needed(), needed)
 	if loses = before.Majority() && !after.Majority(); loses {
 		effect = "The cluster loses its majority: " + effect
 	}

@@ -51,7 +51,7 @@ func explainWait(ctx context.Context, env *command.Env, name string) (end func()
 	var explaining sync.WaitGroup
 	if waiting.Attended(ctx) {
 		explaining.Go(func() { showWait(ctx, env.Playground, name) })
-	} else if env.Warn != nil && env.Client != nil {
+	} else if env.Client != nil {
 		explaining.Go(func() { remarkOnWait(ctx, env, name) })
 	}
 	return func() { cancel(); explaining.Wait() }

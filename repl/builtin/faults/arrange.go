@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/repl/command"
 	"kv/repl/lab"
 	"kv/repl/lessons/fresh"
-	"kv/repl/print"
 	"kv/repl/waiting"
 )
 
@@ -120,7 +120,7 @@ func arrangedOf(a playground.Arrangement) arranged {
 		rules = ", under the paper's rules"
 	}
 	what := fmt.Sprintf("A new cluster of %s is in term %d%s. Messages are held: `elect n1` starts an election, "+
-		"`deliver` passes a message, and `release` lets all run", print.Count(len(a.Logs), "node"), term, rules)
+		"`deliver` passes a message, and `release` lets all run", words.Count(len(a.Logs), "node"), term, rules)
 	answer := arranged{done: done{what: what}, Nodes: len(a.Logs), Term: term, Paper: a.PaperRules}
 	answer.verdict, answer.Warning = warningOf(a)
 	return answer
@@ -138,7 +138,7 @@ func warningOf(a playground.Arrangement) (verdict, warning string) {
 	if enough == 0 {
 		return verdict, warning
 	}
-	further := print.Count(enough-len(a.Logs), "more node")
+	further := words.Count(enough-len(a.Logs), "more node")
 	if enough == 3 {
 		further = "a third node"
 	}

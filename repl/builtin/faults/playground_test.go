@@ -26,7 +26,7 @@ func TestQuestions(t *testing.T) {
 		s := transcript.Start(t, table, 3)
 		var asked []string
 		answer := false
-		s.Env.Confirm = func(question string) bool {
+		transcript.PersonIn(s.Env).Confirms = func(question string) bool {
 			asked = append(asked, question)
 			return answer
 		}

@@ -11,6 +11,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/internal/safefile"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -100,7 +101,7 @@ func (b *saver) write(ctx context.Context, env *command.Env, w io.Writer, showPr
 	o.Full, o.Time = b.full, b.began
 	if showProgress {
 		o.Progress = progress(env, "saved")
-		defer endProgress(env)
+		defer env.Progress("")
 	}
 	b.saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &b.size), o)
 	switch {
@@ -189,7 +190,7 @@ func lostMostKeys(older, newer backup.Summary) bool {
 }
 
 func describe(s backup.Summary) string {
-	return fmt.Sprintf("%s of cluster %s at revision %d", print.Count(s.Count, "key"), syntax.Quote(s.ClusterID), s.Revision)
+	return fmt.Sprintf("%s of cluster %s at revision %d", words.Count(s.Count, "key"), syntax.Quote(s.ClusterID), s.Revision)
 }
 
 // readHead returns the header of a backup, without checking the rest.
@@ -241,7 +242,7 @@ type savedKeys struct {
 
 // Text implements print.Texter.
 func (s savedKeys) Text() string {
-	return fmt.Sprintf("OK  %s saved  revision %d", print.Count(s.Keys, "key"), s.Revision)
+	return fmt.Sprintf("OK  %s saved  revision %d", words.Count(s.Keys, "key"), s.Revision)
 }
 
 // Plain implements print.Plainer.
@@ -266,7 +267,7 @@ type savedCluster struct {
 func (s savedCluster) Text() string {
 	text := fmt.Sprintf("OK  %s saved in %s  revision %d", contents(s.Keys, s.Leases, s.Users), syntax.Quote(s.File), s.Revision)
 	if s.Deleted > 0 {
-		text += "  " + print.Count(s.Deleted, "older file") + " deleted"
+		text += "  " + words.Count(s.Deleted, "older file") + " deleted"
 	}
 	return text
 }
@@ -278,7 +279,7 @@ func (s savedCluster) Plain() string { return fmt.Sprint(s.Keys) }
 func (s savedCluster) Destination() string { return s.File }
 
 func contents(keys, leases, users uint64) string {
-	return print.Count(keys, "key") + ", " + print.Count(leases, "lease") + " and " + print.Count(users, "user")
+	return words.Count(keys, "key") + ", " + words.Count(leases, "lease") + " and " + words.Count(users, "user")
 }
 
 func verifyBackup(ctx context.Context, env *command.Env, name string) (any, error) {
@@ -312,7 +313,7 @@ type verified struct {
 
 // Text implements print.Texter.
 func (v verified) Text() string {
-	what := "a backup of " + print.Count(v.Keys, "key")
+	what := "a backup of " + words.Count(v.Keys, "key")
 	if v.Full {
 		what = "a full backup of " + contents(v.Keys, v.Leases, v.Users)
 	}

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"kv/client/backup"
+	"kv/internal/words"
 	"kv/repl/command"
-	"kv/repl/print"
 )
 
 // A directory of backups has files NAME-ID-TIME.kv, of any number of clusters. Those of one cluster sort by their time.
@@ -120,7 +120,7 @@ func (b *saver) prune(env *command.Env, older []string, keep uint64) (deleted ui
 			kept = append(kept, s)
 		case damage == nil && !slices.ContainsFunc(kept, replaces):
 			env.Note("warning: -keep does not delete %s, because it has %s and the newer backups have lost most of "+
-				"them. If they were deleted on purpose, delete that file.", name, print.Count(s.Count, "key"))
+				"them. If they were deleted on purpose, delete that file.", name, words.Count(s.Count, "key"))
 			kept = append(kept, s)
 		default:
 			if err := env.Host.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

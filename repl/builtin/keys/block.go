@@ -155,11 +155,11 @@ func parseLine(words []syntax.Word, value func(name string) (string, error)) (an
 	if err != nil {
 		return nil, command.Misuse("unknown operation %q; use if, put, get, delete, list or else", texts[0])
 	}
-	run, args, err := c.Parse(texts[n:], nil)
+	run, parsed, err := c.Parse(texts[n:], nil)
 	if err != nil {
 		return nil, err
 	}
-	line, err := run(context.Background(), nil, args)
+	line, err := run(context.Background(), nil, parsed.Args)
 	if c, ok := line.(client.Compare); ok && err == nil {
 		err = checkOrder(c, words[len(words)-1])
 	}

@@ -12,6 +12,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	assessment "kv/repl/condition"
@@ -23,16 +24,8 @@ import (
 
 // progress returns a function that shows how many keys a step has done.
 func progress(env *command.Env, done string) func(keys uint64) {
-	return func(keys uint64) { showProgress(env, print.Count(keys, "key")+" "+done) }
+	return func(keys uint64) { env.Progress(words.Count(keys, "key") + " " + done) }
 }
-
-func showProgress(env *command.Env, text string) {
-	if env.Progress != nil {
-		env.Progress(text)
-	}
-}
-
-func endProgress(env *command.Env) { showProgress(env, "") }
 
 // saving returns the options to save a range. For a stale read it chooses the member, which must have a leader or
 // have applied all writes in its log: the last entries may be confirmed writes, which `kv recover` would keep.
@@ -54,7 +47,7 @@ func (r read) saving(ctx context.Context, env *command.Env, keys client.Range) (
 		}
 		return o, fmt.Errorf("%s has no leader and has not applied the last %s of its log, "+
 			"so the file may lack keys; start more members, or, if the others are lost for good, %s",
-			s.Member, print.Count(s.LastLogIndex-s.AppliedIndex, "entry"), lastResort)
+			s.Member, words.Count(s.LastLogIndex-s.AppliedIndex, "entry"), lastResort)
 	}
 	// Without a revision, package backup would mistake a member that has just made a snapshot for a restarted member.
 	o.Revision = cmp.Or(o.Revision, revision)
@@ -84,10 +77,10 @@ func noteSaved(env *command.Env, s backup.Summary, why string) {
 		env.Note("%s answered from its own state, which may be old.", s.StaleAt)
 	}
 	if s.Locks > 0 && !s.Full {
-		env.Note("Skipped %s of locks and elections.", print.Count(s.Locks, "key"))
+		env.Note("Skipped %s of locks and elections.", words.Count(s.Locks, "key"))
 	}
 	if n := expiryUnknown(s); n > 0 {
-		env.Note("Skipped %s, because %s.", print.Count(n, "expiring key"), why)
+		env.Note("Skipped %s, because %s.", words.Count(n, "expiring key"), why)
 	}
 }
 
@@ -113,12 +106,12 @@ func verbs(p *backup.Plan) (present, past string) {
 
 // apply executes a plan.
 func apply(ctx context.Context, env *command.Env, p *backup.Plan) (backup.Result, error) {
-	defer endProgress(env)
+	defer env.Progress("")
 	c := env.Client
 	if p.Changes() > 0 {
 		c = unrecorded(env, p.Keys)
 	}
-	r, err := p.Apply(ctx, backup.Of(c), func(r backup.Result) { showProgress(env, howFar(p, r)) })
+	r, err := p.Apply(ctx, backup.Of(c), func(r backup.Result) { env.Progress(howFar(p, r)) })
 	if r.NotAdvanced != nil {
 		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. Restart the clients of the old cluster, "+
 			"whose watches and expected revisions are no longer valid.", p.Backup.Revision, r.NotAdvanced)
@@ -129,14 +122,14 @@ func apply(ctx context.Context, env *command.Env, p *backup.Plan) (backup.Result
 // howFar says how much of a plan is done.
 func howFar(p *backup.Plan, r backup.Result) string {
 	_, past := verbs(p)
-	return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, print.Count(p.Changes(), "key"), past)
+	return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, words.Count(p.Changes(), "key"), past)
 }
 
 // incomplete returns the error of a plan that was not executed as a whole.
 func incomplete(p *backup.Plan, r backup.Result, err error) error {
 	verb, _ := verbs(p)
 	if err == nil && r.Changed > 0 {
-		err = fmt.Errorf("other clients changed %s during the %s, such as %s", print.Count(r.Changed, "key"), verb, syntax.Quote(r.Named[0]))
+		err = fmt.Errorf("other clients changed %s during the %s, such as %s", words.Count(r.Changed, "key"), verb, syntax.Quote(r.Named[0]))
 	}
 	if err == nil || r.Done() == 0 && r.Unknown == 0 {
 		return err

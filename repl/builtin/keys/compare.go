@@ -14,6 +14,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 
+	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/session"
 	"kv/repl/syntax"
@@ -89,7 +90,7 @@ type comparison struct {
 // all yields the keys that differ, at most limit unless that is 0, and then a verdict if there are any.
 func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.Seq2[divergence, error] {
 	return func(yield func(divergence, error) bool) {
-		defer endProgress(env)
+		defer env.Progress("")
 		compared, different, kinds := uint64(0), 0, map[print.State]int{}
 		for d, err := range c.pairs(ctx, env) {
 			if err != nil {
@@ -104,7 +105,7 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 				continue
 			}
 			if different == 0 {
-				endProgress(env)
+				env.Progress("")
 			} else if different == limit {
 				yield(divergence{}, &command.VerdictError{Text: fmt.Sprintf("More than %s. `-limit 0` shows all.", differ(limit))})
 				return
@@ -122,7 +123,7 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 			text := fmt.Sprintf("%s: %d added, %d changed, %d deleted.", differ(different), kinds[keyAdded], kinds[keyChanged], kinds[keyDeleted])
 			yield(divergence{}, &command.VerdictError{Text: text})
 		case env.Screen:
-			env.Note("No differences in %s at revision %d.", print.Count(compared, "key"), c.now)
+			env.Note("No differences in %s at revision %d.", words.Count(compared, "key"), c.now)
 		}
 	}
 }
@@ -131,7 +132,7 @@ func differ(keys int) string {
 	if keys == 1 {
 		return "1 key differs"
 	}
-	return print.Count(keys, "key") + " differ"
+	return words.Count(keys, "key") + " differ"
 }
 
 // pairs yields each key of either side with its counterpart, in order.

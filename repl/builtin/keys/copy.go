@@ -17,6 +17,7 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 
+	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -61,7 +62,7 @@ func (t transferring) define(f *flag.FlagSet) command.Run {
 func (t *transferring) run(ctx context.Context, env *command.Env, args []string) (any, error) {
 	t.From, t.To = args[0], args[1]
 	plan, err := backup.NewTransferPlan(ctx, backup.Of(env.Client), t.Transfer, progress(env, "compared"))
-	endProgress(env)
+	env.Progress("")
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 		return nil, command.Misuse("the keys of locks and elections cannot be %s or overwritten", t.past)
 	}
 	if plan.Leased > 0 {
-		env.Note("Skipped %s of locks and elections.", print.Count(plan.Leased, "key"))
+		env.Note("Skipped %s of locks and elections.", words.Count(plan.Leased, "key"))
 	}
 	if plan.Backup.Count == 0 {
 		return nil, notFound(ctx, env, t.From, t.Prefix)
@@ -80,7 +81,7 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	}
 	check := checkUndo(ctx, env, plan, losesKeys)
 	if t.dryRun {
-		env.Note("%s to add, %d to overwrite, %d equal.", print.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete)
+		env.Note("%s to add, %d to overwrite, %d equal.", words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete)
 		return t.preview(plan), nil
 	}
 	defer plan.Close() // an error concerns a temporary file that was deleted already
@@ -96,7 +97,7 @@ func notFound(ctx context.Context, env *command.Env, name string, isPrefix bool)
 		return command.NotFound("no key begins with %s", syntax.Quote(name))
 	}
 	if below, err := countKeys(ctx, env, client.Prefix(name), read{}); err == nil && below.Count > 0 {
-		return command.NotFound("key not found; for the %s with this prefix, add -prefix", print.Count(below.Count, "key"))
+		return command.NotFound("key not found; for the %s with this prefix, add -prefix", words.Count(below.Count, "key"))
 	}
 	return errKeyNotFound
 }
@@ -144,7 +145,7 @@ func (t *transferring) refuseOverwriting(p *backup.Plan) error {
 		}
 		text := syntax.Quote(brief(d.Key, longValue)) + " exists with another value or lease"
 		if others := p.Put - p.Added - 1; others > 0 {
-			text += ", as well as " + print.Count(others, "other key")
+			text += ", as well as " + words.Count(others, "other key")
 		}
 		return kverr.Advise(client.ErrConflict.Withf("%s", text),
 			"`compare` with the same arguments shows the differences, and -force overwrites.")
@@ -154,20 +155,20 @@ func (t *transferring) refuseOverwriting(p *backup.Plan) error {
 
 // apply executes a plan.
 func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Plan, check undoCheck) (any, error) {
-	defer endProgress(env)
+	defer env.Progress("")
 	written := []client.Range{rangeOf(t.To, t.Prefix)}
 	if t.Move {
 		written = append(written, p.Backup.Keys)
 	}
 	howFar := func(r backup.Result) string {
-		return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, print.Count(p.Changes(), "key"), t.past)
+		return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, words.Count(p.Changes(), "key"), t.past)
 	}
-	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { showProgress(env, howFar(r)) })
+	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { env.Progress(howFar(r)) })
 	if p.Put > p.Added && r.Put > 0 {
 		check.noteOverwritten(ctx, env, " "+command.PasteArgument(t.To))
 	}
 	if err == nil && r.Changed > 0 {
-		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s", print.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))
+		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s", words.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))
 	}
 	switch nothing := r.Put+r.Delete == 0; {
 	case err == nil && nothing && p.Same == 0: // another client was faster, or the lease has ended
@@ -216,7 +217,7 @@ func (t *transferring) preview(p *backup.Plan) iter.Seq2[plannedKey, error] {
 			}
 		}
 		if !t.force && p.Put > p.Added {
-			yield(plannedKey{}, &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.", print.Count(p.Put-p.Added, "key"))})
+			yield(plannedKey{}, &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.", words.Count(p.Put-p.Added, "key"))})
 		}
 	}
 }
@@ -233,7 +234,7 @@ type transferred struct {
 
 // Text implements print.Texter.
 func (t transferred) Text() string {
-	text := "OK  " + print.Count(t.Keys, "key") + " " + t.past
+	text := "OK  " + words.Count(t.Keys, "key") + " " + t.past
 	if t.Unchanged > 0 {
 		text += fmt.Sprintf("  %d unchanged", t.Unchanged)
 	}

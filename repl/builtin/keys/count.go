@@ -40,6 +40,11 @@ type counted struct {
 	Error   *string `json:"error"`
 }
 
+// withoutNotes drops the notes of a command.
+type withoutNotes struct{ command.Output }
+
+func (withoutNotes) Note(string, ...any) {}
+
 // countEach counts the keys of a range in each member's own state.
 func countEach(ctx context.Context, env *command.Env, keys client.Range, r read) (any, error) {
 	members, err := env.Client.Members(ctx)
@@ -47,7 +52,7 @@ func countEach(ctx context.Context, env *command.Env, keys client.Range, r read)
 		return nil, err
 	}
 	quiet := *env
-	quiet.Note = func(string, ...any) {}
+	quiet.Output = withoutNotes{env.Output}
 	var all []counted
 	env.Client.Resolve(ctx)
 	for _, a := range command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*client.Listing, error) {

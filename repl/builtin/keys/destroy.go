@@ -11,6 +11,7 @@ import (
 	"kv/client/backup"
 	"kv/repl/command"
 
+	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/session"
 	"kv/repl/syntax"
@@ -91,7 +92,7 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 func noteDeleted(ctx context.Context, env *command.Env, n uint64, keys client.Range, revision uint64) {
 	if n > 0 {
 		how := undo(env, keys, revision-1) + beyondUndo(ctx, env, keys, revision-1)
-		env.Note("Deleted %s. %s", print.Count(n, "key"), how)
+		env.Note("Deleted %s. %s", words.Count(n, "key"), how)
 	}
 }
 
@@ -133,7 +134,7 @@ func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r back
 	case p.Detached > 0:
 		how += beyondUndo(ctx, env, keys, p.Present.Revision)
 	}
-	env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
+	env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
 }
 
 // undo says how to bring keys back to a revision.
@@ -158,7 +159,7 @@ func beyondUndo(ctx context.Context, env *command.Env, keys client.Range, revisi
 	case err != nil:
 		return " It cannot bring back keys that were put with -ttl."
 	case s.LeftOut > 0:
-		return fmt.Sprintf(" It cannot bring back %s.", print.Count(s.LeftOut, "expiring key"))
+		return fmt.Sprintf(" It cannot bring back %s.", words.Count(s.LeftOut, "expiring key"))
 	}
 	return ""
 }

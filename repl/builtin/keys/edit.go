@@ -3,7 +3,6 @@ package keys
 import (
 	"bytes"
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -24,8 +23,8 @@ var edit = &command.Command{
 }
 
 func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) {
-	if env.Edit == nil {
-		return nil, errors.New("an editor needs the installed kv at a terminal, as in `kv edit KEY`; use `put`")
+	if !env.HasEditor() {
+		return nil, command.ErrNoEditor
 	}
 	key := args[0]
 	r, err := read{}.get(ctx, env, key)
@@ -39,13 +38,13 @@ func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) 
 	texts := command.Of[drafts](env.State)
 	text, fold := print.UnfoldJSON(before.Value)
 	const resume = "Continue with your text that was not stored? The key may have changed since."
-	if kept, ok := texts.Load(key); ok && offer(env, resume) {
+	if kept, ok := texts.Load(key); ok && env.Offer(resume) {
 		text = kept.([]byte)
 	}
 	d := &draft{env: env, key: key, text: text}
 	keep := func() {
 		texts.Store(key, d.text)
-		if env.Person() { // `kv edit` names a file instead
+		if env.Interactive() { // `kv edit` names a file instead
 			env.Note("Your text is kept for the next `edit %s` in this shell.", command.PasteArgument(key))
 		}
 	}
@@ -71,14 +70,6 @@ func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) 
 	return saved{written: writtenOf(answer.Header)}, err
 }
 
-// offer asks a question whose default answer is yes.
-func offer(env *command.Env, question string) bool {
-	if env.Offer == nil {
-		return env.Confirm(question)
-	}
-	return env.Offer(question)
-}
-
 // draft is the latest text that an editor has saved for a key.
 type draft struct {
 	env  *command.Env
@@ -99,7 +90,7 @@ func (d *draft) revise(isJSON bool) (accepted bool, err error) {
 			return true, nil
 		}
 		gaveUp := again && bytes.Equal(d.text, shown)
-		if gaveUp || !offer(d.env, "The JSON is not valid: "+print.Visible(wrong.Error())+". Edit it again?") {
+		if gaveUp || !d.env.Offer("The JSON is not valid: "+print.Visible(wrong.Error())+". Edit it again?") {
 			return d.env.Confirm("Store it although it is not valid JSON?"), nil
 		}
 	}
@@ -111,13 +102,8 @@ const minEditing = 300 * time.Millisecond
 // open opens the editor once. An editor that saves and then fails may mean "abort", as after vi's :cq, or nothing, as
 // after a failed search. Only the person knows.
 func (d *draft) open() (accepted bool, err error) {
-	var edited []byte
 	began := time.Now()
-	if d.env.EditFile != nil {
-		edited, err = d.env.EditFile(d.key, d.text)
-	} else {
-		edited, err = d.env.Edit(d.text)
-	}
+	edited, err := d.env.Edit(d.key, d.text)
 	if err != nil && edited == nil {
 		return false, err
 	}

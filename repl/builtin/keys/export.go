@@ -13,6 +13,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/keyfile"
@@ -49,7 +50,7 @@ var exportCommand = &command.Command{
 				}
 				o.Progress = progress(env, "read")
 				keys, err := backup.NewCopy(ctx, backup.Of(env.Client), o)
-				endProgress(env)
+				env.Progress("")
 				if err != nil {
 					return err
 				}
@@ -165,7 +166,7 @@ type exported struct {
 
 // Text implements print.Texter.
 func (e exported) Text() string {
-	return fmt.Sprintf("OK  %s exported  revision %d", print.Count(e.Keys, "key"), e.Revision)
+	return fmt.Sprintf("OK  %s exported  revision %d", words.Count(e.Keys, "key"), e.Revision)
 }
 
 // Plain implements print.Plainer.

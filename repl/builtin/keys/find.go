@@ -14,6 +14,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/keyspace"
 
+	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -92,12 +93,12 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 		c := r.cursor(ctx, env, client.Prefix(s.key.Prefix))
 		c.KeysOnly, c.WithinGrants = !s.inValues, true
 		defer noteConfined(env, c)
-		defer endProgress(env)
+		defer env.Progress("")
 		searched, matched, shown := 0, 0, 0
 		for !c.Done() {
 			page, err := c.Next(ctx, keyspace.PageKeys)
 			if err != nil {
-				endProgress(env)
+				env.Progress("")
 				yield(hit{}, explainDenied(ctx, env, err))
 				return
 			}
@@ -111,7 +112,7 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 				if matched++; s.limit > 0 && matched > s.limit {
 					continue
 				}
-				endProgress(env)
+				env.Progress("")
 				if shown++; !yield(h, nil) {
 					return
 				}
@@ -123,12 +124,12 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 				}
 				return
 			}
-			showProgress(env, fmt.Sprintf("%s searched, %d found", print.Count(searched, "key"), matched))
+			env.Progress(fmt.Sprintf("%s searched, %d found", words.Count(searched, "key"), matched))
 		}
 		switch {
 		case !env.Screen:
 		case matched == 0:
-			env.Note("Nothing matches; searched %s.", print.Count(searched, "key"))
+			env.Note("Nothing matches; searched %s.", words.Count(searched, "key"))
 			if s.compact != "" {
 				env.Note("Values are searched as they are stored, not as `get` lays them out. Try -value %s.",
 					command.PasteWord(s.compact))

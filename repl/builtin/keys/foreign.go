@@ -31,7 +31,8 @@ func getPrefix(list *command.Command) command.Translation {
 			if !*prefix {
 				return nil
 			}
-			c.Run, c.Args, err = list.Parse(c.Words, func(to *flag.FlagSet) { copyCommonFlags(to, f) })
+			run, parsed, err := list.Parse(c.Words, func(to *flag.FlagSet) { copyCommonFlags(to, f) })
+			c.Run, c.Args = run, parsed.Args
 			if len(c.Args) == 0 {
 				c.Args = []string{""}
 			}

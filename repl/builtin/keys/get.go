@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
@@ -130,7 +131,7 @@ func noteAge(ctx context.Context, env *command.Env, h client.Header, f *client.F
 		clauses = []string{fmt.Sprintf("its last contact with a leader was at least %s ago", age)}
 	}
 	if f.CommitIndex > h.AppliedIndex {
-		clauses = append(clauses, fmt.Sprintf("it is %s behind", print.Count(f.CommitIndex-h.AppliedIndex, "entry")))
+		clauses = append(clauses, fmt.Sprintf("it is %s behind", words.Count(f.CommitIndex-h.AppliedIndex, "entry")))
 	}
 	env.Note("%s answered from its own state, which may be old: %s.", h.Member, strings.Join(clauses, ", and "))
 	noteUnapplied(ctx, env, h)

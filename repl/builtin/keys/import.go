@@ -17,6 +17,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/keyfile"
 
+	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/session"
 	"kv/repl/syntax"
@@ -63,12 +64,12 @@ var importCommand = &command.Command{
 			check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
 			if flags.dryRun {
 				env.Note("%s to add, %d to change, %d unchanged, %d skipped because of a lease.",
-					print.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same, plan.Leased)
+					words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same, plan.Leased)
 				return additions(plan), nil
 			}
 			defer plan.Close() // an error concerns a temporary file that was deleted already
 			if plan.Leased > 0 {
-				env.Note("Skipped %s of locks and elections.", print.Count(plan.Leased, "key"))
+				env.Note("Skipped %s of locks and elections.", words.Count(plan.Leased, "key"))
 			}
 			r, err := apply(ctx, env, plan)
 			if plan.Put > plan.Added && r.Put > 0 && session.IsAsked(env) {
@@ -120,7 +121,7 @@ func (f importFile) plan(ctx context.Context, env *command.Env, prune bool) (*ba
 		defer folder.Close()
 		what, records = "folder", keyfile.ReadFolder(folder, noteOf(env))
 	}
-	defer endProgress(env)
+	defer env.Progress("")
 	store, records, compared := backup.Of(env.Client), f.withPrefix(env, records), progress(env, "compared")
 	if prune {
 		plan, err := backup.NewPrunePlan(ctx, store, records, client.Prefix(f.prefix), compared)
@@ -223,7 +224,7 @@ func importedOf(p *backup.Plan, r backup.Result) imported {
 
 // Text implements print.Texter.
 func (i imported) Text() string {
-	text := fmt.Sprintf("OK  %s added  %d changed  %d unchanged", print.Count(i.Added, "key"), i.Changed, i.Unchanged)
+	text := fmt.Sprintf("OK  %s added  %d changed  %d unchanged", words.Count(i.Added, "key"), i.Changed, i.Unchanged)
 	if i.Deleted > 0 {
 		text += fmt.Sprintf("  %d deleted", i.Deleted)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/internal/textfile"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -161,7 +162,7 @@ func (d deleted) TextWith(show func(print.Bytes) string) string {
 	for _, p := range d.Keys {
 		fmt.Fprintf(&was, "%s was %s\n", syntax.Quote(string(p.Key)), print.Visible(string(p.Value)))
 	}
-	return was.String() + d.textWith("OK  "+print.Count(d.Deleted, "key")+" deleted", show)
+	return was.String() + d.textWith("OK  "+words.Count(d.Deleted, "key")+" deleted", show)
 }
 
 // Plain implements print.Plainer.

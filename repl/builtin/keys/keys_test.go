@@ -274,9 +274,9 @@ func testConfirm(t *testing.T) {
 		{"restore " + file, ""}, // nothing to do
 	} {
 		asked := ""
-		s.Env.Confirm = func(question string) bool { asked = question; return false }
+		transcript.PersonIn(s.Env).Confirms = func(question string) bool { asked = question; return false }
 		before := must(t, s, "list -o json")
-		s.Env.Typed = strings.Contains(c.line, "''") // only a person is asked about all keys
+		transcript.PersonIn(s.Env).Types = strings.Contains(c.line, "''") // only a person is asked about all keys
 		text := must(t, s, c.line)
 		if !strings.HasSuffix(asked, c.question) || (asked == "") != (c.question == "") {
 			t.Errorf("%s asks %q", c.line, asked)
@@ -294,7 +294,7 @@ func TestEdit(t *testing.T) {
 	must(t, s, "put k one")
 	var shown, edited string
 	var meanwhile func()
-	s.Env.Edit = func(text []byte) ([]byte, error) {
+	transcript.PersonIn(s.Env).Edits = func(text []byte) ([]byte, error) {
 		if shown = string(text); meanwhile != nil {
 			meanwhile()
 		}
@@ -348,12 +348,12 @@ func TestEditJSON(t *testing.T) {
 		{[]string{"2.x", "2.0"}, "y", `{"on":true,"n":2.0}`}, // goes on with the text that was kept
 		{[]string{"}", ""}, "ny", "{\n  \"on\": true,\n  \"n\": 2.0\n"},
 	} {
-		s.Env.Edit = func(text []byte) ([]byte, error) {
+		transcript.PersonIn(s.Env).Edits = func(text []byte) ([]byte, error) {
 			edited := strings.Replace(string(text), c.edits[0], c.edits[1], 1)
 			c.edits = c.edits[2:]
 			return []byte(edited), nil
 		}
-		s.Env.Confirm = func(string) bool {
+		transcript.PersonIn(s.Env).Confirms = func(string) bool {
 			yes := c.answers[0] == 'y'
 			c.answers = c.answers[1:]
 			return yes
@@ -369,7 +369,7 @@ func TestEditJSON(t *testing.T) {
 func TestHistory(t *testing.T) {
 	t.Parallel()
 	s := transcript.Start(t, table, 1)
-	s.Env.Edit = func([]byte) ([]byte, error) { return []byte("edited"), nil }
+	transcript.PersonIn(s.Env).Edits = func([]byte) ([]byte, error) { return []byte("edited"), nil }
 	file := filepath.Join(t.TempDir(), "all.kv")
 	must(t, s, "put a old; lease grant 1h")
 	for _, c := range []struct {
@@ -406,7 +406,7 @@ func TestRestoreMeanwhile(t *testing.T) {
 	s := transcript.Start(t, table, 1)
 	file := filepath.Join(t.TempDir(), "all.kv")
 	must(t, s, "put a 1; put b 1; put c 1; backup "+file+"; put a 2; put b 2; put c 2")
-	s.Env.Confirm = func(string) bool {
+	transcript.PersonIn(s.Env).Confirms = func(string) bool {
 		_, err := s.Env.Client.Put(t.Context(), "b", []byte("3"))
 		return err == nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -95,7 +96,7 @@ var leaseRevoke = &command.Command{
 			}
 			if r.Deleted > 1 {
 				env.Note("Deleted %s. `%slist -rev %d` shows them, until the history is compacted.",
-					print.Count(r.Deleted, "key"), env.LineStart, r.Revision-1)
+					words.Count(r.Deleted, "key"), env.LineStart, r.Revision-1)
 			}
 			return deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}, err
 		})

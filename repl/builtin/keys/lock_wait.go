@@ -42,7 +42,7 @@ func (w waiter) lock(ctx context.Context, limit time.Duration) error {
 	}
 	if w.env.Screen {
 		_ = w.env.Print(w.waitingText(ctx) + " Press Ctrl-C to stop.") // only a remark
-	} else if w.env.Progress != nil {
+	} else {
 		defer w.showProgress(ctx)()
 	}
 	waiting, cancel := context.WithCancel(ctx) // a deadline would replace -timeout

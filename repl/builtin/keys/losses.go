@@ -14,7 +14,6 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 
-	"kv/repl/print"
 	"kv/repl/session"
 	"kv/repl/syntax"
 )
@@ -161,5 +160,5 @@ func (l *lostKeys) sentence(verb, since string) string {
 	if older := l.count - len(names); older > 0 {
 		names = append(names, fmt.Sprintf("%d more", older))
 	}
-	return fmt.Sprintf(" This %s %s%s: %s.", verb, print.Count(l.count, "key"), since, words.List(names))
+	return fmt.Sprintf(" This %s %s%s: %s.", verb, words.Count(l.count, "key"), since, words.List(names))
 }

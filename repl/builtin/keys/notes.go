@@ -9,8 +9,8 @@ import (
 	"kv/repl/command"
 	"kv/repl/keyspace"
 
+	"kv/internal/words"
 	assessment "kv/repl/condition"
-	"kv/repl/print"
 	"kv/repl/syntax"
 	"kv/repl/waiting"
 )
@@ -76,7 +76,7 @@ func noteBelow(ctx context.Context, env *command.Env, key string, r read) {
 		return
 	}
 	env.Note("%s is a folder with %s: %s. See `%stree %s` or `%[4]slist %[5]s`.", command.PasteWord(folder),
-		print.Count(below.Count, "key"), enumerate(names, below.More()), env.LineStart, command.PasteArgument(folder))
+		words.Count(below.Count, "key"), enumerate(names, below.More()), env.LineStart, command.PasteArgument(folder))
 }
 
 // mostNamed is how many keys of a folder a note names.
@@ -128,5 +128,5 @@ func noteUnapplied(ctx context.Context, env *command.Env, h client.Header) {
 		return
 	}
 	env.Note("%s has not applied the last %s of its log yet, so keys may be missing until it has a leader.",
-		h.Member, print.Count(assessment.Unapplied(status), "entry"))
+		h.Member, words.Count(assessment.Unapplied(status), "entry"))
 }

@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/keyfile"
@@ -74,7 +75,7 @@ func (r restoring) plan(ctx context.Context) (*backup.Plan, error) {
 		return nil, err
 	}
 	defer in.Close()
-	defer endProgress(r.env)
+	defer r.env.Progress("")
 	var head firstBytes
 	file, err := backup.NewReader(io.TeeReader(in, &head))
 	if errors.Is(err, backup.ErrNoBackup) && keyfile.Recognizes(r.file, head) {
@@ -103,14 +104,14 @@ func (r restoring) plan(ctx context.Context) (*backup.Plan, error) {
 func (r restoring) noteOmissions(b backup.Summary) {
 	if b.Full && r.prefix == "" {
 		r.env.Note("This restores only keys. The full backup also has the limits, %s and %s; "+
-			"`kv init -from` makes a new cluster of all.", print.Count(b.Users, "user"), print.Count(b.Leases, "lease"))
+			"`kv init -from` makes a new cluster of all.", words.Count(b.Users, "user"), words.Count(b.Leases, "lease"))
 	}
 	if b.Locks > 0 {
 		r.env.Note("Locks and elections are never restored. They had %s at the time of the backup.",
-			print.Count(b.Locks, "key"))
+			words.Count(b.Locks, "key"))
 	}
 	if n := expiryUnknown(b); n > 0 {
-		r.env.Note("The backup lacks %s, which a restore cannot bring back.", print.Count(n, "expiring key"))
+		r.env.Note("The backup lacks %s, which a restore cannot bring back.", words.Count(n, "expiring key"))
 	}
 }
 
@@ -129,22 +130,22 @@ func summary(p *backup.Plan) string {
 	b, within := p.Backup, ""
 	if p.IsImport() {
 		return fmt.Sprintf("%s to add, %d to change, %d to delete, %d unchanged, %d skipped because of a lease.",
-			print.Count(p.Added, "key"), p.Put-p.Added, p.Delete, p.Same, p.Leased)
+			words.Count(p.Added, "key"), p.Put-p.Added, p.Delete, p.Same, p.Leased)
 	}
 	count := b.Count
 	if p.Keys != b.Keys {
 		count, within = p.Count, " with the prefix "+syntax.Quote(p.Keys.From)
 	}
 	text := fmt.Sprintf("The backup has %s%s of cluster %s at revision %d, from %s.",
-		print.Count(count, "key"), within, syntax.Quote(b.Cluster), b.Revision, b.Time.Format(time.RFC3339))
+		words.Count(count, "key"), within, syntax.Quote(b.Cluster), b.Revision, b.Time.Format(time.RFC3339))
 	if b.ClusterID != p.Present.ClusterID {
 		text += " This is another cluster."
 	}
 	if p.Expired > 0 {
-		text += fmt.Sprintf(" %s expired since.", print.Count(p.Expired, "key"))
+		text += fmt.Sprintf(" %s expired since.", words.Count(p.Expired, "key"))
 	}
 	return text + fmt.Sprintf(" %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
-		print.Count(p.Put, "key"), p.Delete, p.Same, p.Leased)
+		words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased)
 }
 
 // difference is a key that a restore changes.
@@ -186,7 +187,7 @@ type restored struct {
 // Text implements print.Texter.
 func (r restored) Text() string {
 	text := fmt.Sprintf("OK  %s put  %d deleted  %d unchanged  %d skipped",
-		print.Count(r.Put, "key"), r.Deleted, r.Unchanged, r.Skipped)
+		words.Count(r.Put, "key"), r.Deleted, r.Unchanged, r.Skipped)
 	if r.Expired > 0 {
 		text += fmt.Sprintf("  %d expired", r.Expired)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -183,10 +184,10 @@ func (r result) remark() string {
 		text = "  not found"
 	}
 	if r.Count != nil {
-		text = "  " + print.Count(*r.Count, "key")
+		text = "  " + words.Count(*r.Count, "key")
 	}
 	if r.Deleted != nil {
-		text = "  " + print.Count(*r.Deleted, "key") + " deleted"
+		text = "  " + words.Count(*r.Deleted, "key") + " deleted"
 	}
 	if r.Lease != 0 {
 		text = fmt.Sprintf("  lease %d", r.Lease)

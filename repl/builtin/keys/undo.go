@@ -32,7 +32,7 @@ func checkUndo(ctx context.Context, env *command.Env, p *backup.Plan, losesKeys 
 	defer cancel()
 	s, err := env.Client.Status(ctx, p.Present.Member)
 	check := undoCheck{plan: p, isTooLarge: err == nil && !p.FitsHistory(s)}
-	if check.isTooLarge && losesKeys && env.Warn != nil {
+	if check.isTooLarge && losesKeys {
 		env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
 			"If you may need the present keys, make a backup first.")
 	}

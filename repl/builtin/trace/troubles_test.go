@@ -84,7 +84,7 @@ func TestWhyOnPageBeginsWithNews(t *testing.T) {
 				serve := func(line string) string {
 					var out strings.Builder
 					page := command.Guest{
-						Out: &out, Columns: 70, Above: func(string) {}, Confirm: func(string) bool { return true },
+						Out: &out, Columns: 70, Person: &transcript.Person{Hears: func(string) {}},
 					}
 					code := s.Env.Serve(t.Context(), page, line)
 					if code != print.ExitOK {
@@ -108,7 +108,7 @@ func TestWhyOnPageBeginsWithNews(t *testing.T) {
 
 // whyForPerson returns the answer of `why` as a person sees it.
 func whyForPerson(t *testing.T, env *command.Env) string {
-	env.Screen, env.Typed = true, true
+	env.Screen, transcript.PersonIn(env).Types = true, true
 	ctx, line := waiting.Begin(t.Context(), env, &print.Printer{Out: new(strings.Builder)}, 0)
 	defer line.End()
 	commands := table[1].Commands

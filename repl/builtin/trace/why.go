@@ -75,7 +75,7 @@ var why = &command.Command{
 			}
 		}
 		x.trouble = trouble
-		x.summaryFirst = isNews && env.Person() && env.IsGuest()
+		x.summaryFirst = isNews && env.Interactive() && env.IsGuest()
 		return x.withDamage(r), nil
 	},
 }

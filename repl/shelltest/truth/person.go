@@ -12,6 +12,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -122,7 +123,7 @@ func (w *world) openShell() {
 	w.must(err)
 	p := &person{world: w, session: w.shell.NewSession(c, own), screen: &screen{world: w}}
 	p.session.Connect(script.Connection{Client: c})
-	p.session.Env.Above = func(text string) { w.hear(statement{source: fromNews, text: text}) }
+	p.session.Env.Person = newsReader{world: w}
 	for _, printer := range []*print.Printer{p.session.Out, p.session.Err} {
 		printer.Out, printer.Terminal, printer.Size = p.screen, true, func() (int, int) { return columns, 200 }
 	}
@@ -219,3 +220,12 @@ func (s *screen) take() string {
 	s.waiting = ""
 	return text
 }
+
+// newsReader is the command.Person at the prompt. It confirms everything, and hands the news to the judge.
+type newsReader struct {
+	command.Nobody
+	world *world
+}
+
+func (newsReader) Interactive() bool   { return true }
+func (r newsReader) Above(text string) { r.world.hear(statement{source: fromNews, text: text}) }

@@ -13,6 +13,7 @@ import (
 	"kv/node/playground"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/script"
 )
 
 // A holder reads its key, and then watches it. Another program deletes the key before the watch has begun.
@@ -27,7 +28,7 @@ func TestHolderNoticesEachLossOfItsLock(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			testsched.Virtual(t, func(t *testing.T) {
 				ctx, c := t.Context(), clientWithSlowGets(t)
-				h, err := acquire(ctx, &command.Env{Client: c}, "l", time.Hour, unlimited)
+				h, err := acquire(ctx, script.New(&command.Env{Client: c}, nil, nil, nil).Env, "l", time.Hour, unlimited)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -1,12 +1,9 @@
 package page
 
 import (
-	"errors"
 	"net/http"
 	"strconv"
 
-	"kv/proto/kverr"
-	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -20,6 +17,7 @@ type query struct {
 	Word    []byte `json:"word"`    // its prefix, pattern or key
 	Value   string `json:"value"`   // for find
 	Regex   bool   `json:"regex"`   // for find
+	At      string `json:"at"`      // the member that answers from its own state; "" to ask the cluster
 	Limit   int    `json:"limit"`
 }
 
@@ -29,6 +27,9 @@ func (q query) line() (string, bool) {
 		return "", false
 	}
 	line := q.Command + " -limit " + strconv.Itoa(q.Limit)
+	if q.At != "" {
+		line += " -stale -at " + syntax.Quote(q.At)
+	}
 	if q.Value != "" {
 		line += " -value " + syntax.Quote(q.Value)
 	}
@@ -55,9 +56,6 @@ func (s *server) browse(w http.ResponseWriter, r *http.Request) {
 	answer, err := s.env.Ask(r.Context(), line)
 	if err == nil {
 		err = p.Value(answer, 0)
-	}
-	if errors.Is(err, kverr.ErrTimeout) && condition.FaultsOf(s.env.Playground).Held {
-		err = kverr.From(err).Withf("messages are held: run `release`, and then try again")
 	}
 	if err != nil {
 		p.Error(err, "")

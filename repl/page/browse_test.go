@@ -42,6 +42,56 @@ func TestQueries(t *testing.T) {
 	}
 }
 
+// TestQueriesWhileMessagesAreHeld: a member answers from its own state.
+func TestQueriesWhileMessagesAreHeld(t *testing.T) {
+	v := visit(t, temporary(t, 3, patient))
+	v.run("put city Rome; expect get city == Rome @all within 30s; hold -pace step")
+	for _, command := range []string{"tree", "find", "history"} {
+		query, _ := json.Marshal(map[string]any{"command": command, "word": []byte("city"), "at": "n2", "limit": 10})
+		response := v.ask(t.Context(), "POST", "browse", string(query), nil)
+		got, err := io.ReadAll(response.Body)
+		response.Body.Close()
+		if err != nil || !strings.Contains(string(got), `"key":"city"`) {
+			t.Errorf("%s: %s, %v", command, got, err)
+		}
+	}
+}
+
+// TestPageKeysAreLive: the lists follow each change, and a followed key shows how its values differ, on a phone too.
+func TestPageKeysAreLive(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	long := strings.Repeat("long-", 40)
+	w.succeeds(t, "put city Rome")
+	w.Click(button("nav", "Keys"))
+	w.Click(button("#found ul", "city"))
+	w.shows("#versions ul", "^now · revision 2.*Rome")
+	w.succeeds(t, "put city Oslo; put url "+long+"1; expect get url == "+long+"1 @all within 30s")
+	w.shows("#versions ul", "^now · revision 3.*Oslo")
+	w.shows("#found ul", "^cityurl$")
+	w.succeeds(t, "delete city")
+	w.shows("#versions ul", "^now · revision 5 · deleted")
+	w.shows("#found ul", "^url$")
+
+	w.Resize(390, 664, false)
+	w.succeeds(t, "isolate n3; put url "+long+"2")
+	w.Click(button("#versions", "Back"))
+	w.Click(button("#found ul", "url"))
+	w.Click(button("#versions", "Show on each node"))
+	w.shows(".data-title", "^url$")
+	w.data("n2", "^A ….*-2$")
+	w.data("n3", "^B ….*-1 old$")
+	w.look(t, "followed-key")
+	w.Click(`document.querySelector("[data-log=n3] .own")`)
+	w.shows("#values", "An1 and n2 · 201 B"+long+`2Bn3 \(old\) · 201 B`+long+"1")
+
+	w.enter("learn 1.1")
+	w.Click(`document.querySelector("#question[open] button[value=no]")`) // the keys stay, and so does the cluster
+	w.shows("#lesson .place", `^Lesson 1\.1`)
+	w.Wait(`!document.querySelector(".own")`)
+}
+
 // TestPageOfARealCluster: it has many keys, and no click changes it unasked.
 func TestPageOfARealCluster(t *testing.T) {
 	testsched.Long(t)

@@ -260,7 +260,7 @@ func TestPageKeys(t *testing.T) {
 	t.Parallel()
 	w := openThree(t)
 	w.enter(`put <b>a</b> "<img src=x onerror=document.title='run'>"`)
-	w.enter(`put <b>` + strings.Repeat("W", 200) + ` "\xff\x00\u202e` + strings.Repeat("界", 300) + `"`)
+	w.enter(`put <b>` + strings.Repeat("W", 200) + ` "\xff\x00\xe2\x80\xae` + strings.Repeat("界", 300) + `"`)
 	w.Wait(`document.querySelectorAll("` + entry("n3", "applied") + `").length === 2`)
 	w.look(t, "long-keys")
 	w.Click(button("nav", "Keys"))
@@ -379,7 +379,9 @@ func TestPageMechanism(t *testing.T) {
 	w.data("n3", "^pet = <i>cat$")
 	w.Click(button("nav", "Keys"))
 	w.Click(button("#keys", "pet"))
-	w.data("n3", "^pet = <i>catold$")
+	w.data("n3", "^B <i>cat old$")
+	w.Click(`document.querySelector("[data-log=n3] .own")`)
+	w.Click(button("#values", "Stop following"))
 
 	t.Log("a dead leader has the entry that it has just committed")
 	w.Click(`document.querySelector("#projector")`) // otherwise the entries of the next leader take all the room

@@ -18,14 +18,16 @@ type click struct {
 	effect string
 	// output is a pattern for the answer on the page.
 	output string
+	// asks is a pattern for the question that comes first; "" for none.
+	asks string
 }
 
 func inState(node, state string) string { return fmt.Sprintf(`nodes matches '%s\s+%s'`, node, state) }
 
 const allWell = `health contains "3 of 3 voters are reachable"`
 
-// ofRunning returns the buttons of a running node. third and fourth are the two that depend on its situation.
-func ofRunning(node string, third, fourth click) []click {
+// ofRunning returns the buttons of a running node. The arguments are those that depend on its situation.
+func ofRunning(node string, third, fourth, last click) []click {
 	return []click{
 		{label: "Kill", effect: inState(node, "killed")},
 		{label: "Stop", effect: inState(node, "stopped")},
@@ -33,6 +35,7 @@ func ofRunning(node string, third, fourth click) []click {
 		third, fourth,
 		{label: "Details", effect: inState(node, "running"), output: `member +` + node},
 		{label: "Log", effect: inState(node, "running"), output: `INDEX +TERM`},
+		last,
 	}
 }
 
@@ -40,51 +43,67 @@ func isolates(node string) click {
 	return click{label: "Isolate", effect: `faults contains "isolate ` + node + `"`}
 }
 
+func removes(node string) click {
+	return click{label: "Remove", effect: `health contains "2 of 2 voters are reachable"`, asks: "Remove " + node}
+}
+
 var (
+	starts       = click{label: "Start", effect: allWell}
 	repairs      = click{label: "Repair", effect: allWell}
 	repairsFirst = click{label: "Repair and start", effect: allWell}
-	replaces     = click{label: "Replace it", effect: allWell}
-	addsAgain    = click{label: "Add it again", effect: allWell}
+	replaces     = click{label: "Replace it", effect: allWell, asks: "add it as a new node"}
+	addsAgain    = click{label: "Add it again", effect: allWell, asks: "Delete the data of n3"}
+	removesN3    = removes("n3")
+	cannotRemove = click{label: "Remove"}
 )
 
 // nodeStates has the states of a node, each with all buttons that the node offers in it.
 var nodeStates = []struct {
 	name, setup, node string
-	// shown is the state or the role of the node in the picture.
-	shown  string
-	clicks []click
+	// shown is the state or the role of the node in the picture, and headline a part of the sentences above it.
+	shown, headline string
+	clicks          []click
 }{
-	{"follower", "", "n3", "follower",
-		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"})},
-	{"leader", "", "n1", "leader",
-		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"})},
-	{"stopped", "stop n3", "n3", "stopped", []click{{label: "Start", effect: allWell}}},
-	{"killed", "kill n3", "n3", "killed", []click{{label: "Start", effect: allWell}}},
-	{"killed with a broken disk", "slow-disk n3 1ms; kill n3; fail-disk n3", "n3", "killed", []click{repairsFirst}},
-	{"stopped with a full disk", "stop n3; fail-disk n3 -full", "n3", "stopped", []click{repairsFirst}},
-	{"paused", "pause n3", "n3", "paused",
-		[]click{{label: "Resume", effect: allWell}, {label: "Kill", effect: inState("n3", "killed")}}},
-	{"failed", "fail-disk n3; put a 1", "n3", "failed", []click{repairsFirst}},
-	{"wiped", "kill n3; wipe n3 -y", "n3", "wiped", []click{replaces}},
-	{"wiped with faults", "kill n3; wipe n3 -y; fail-disk n3; isolate n3", "n3", "wiped", []click{replaces}},
-	{"removed", "remove n3 -y", "n3", "removed", []click{addsAgain}},
+	{"follower", "", "n3", "follower", "n1 leads",
+		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"}, removesN3)},
+	{"leader", "", "n1", "leader", "n1 leads",
+		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"}, removes("n1"))},
+	{"stopped", "stop n3", "n3", "stopped", "n2 follows", []click{starts, removesN3}},
+	{"killed", "kill n3", "n3", "killed", "n2 follows", []click{starts, removesN3}},
+	{"killed with a broken disk", "slow-disk n3 1ms; kill n3; fail-disk n3", "n3", "killed", "n2 follows",
+		[]click{repairsFirst, removesN3}},
+	{"stopped with a full disk", "stop n3; fail-disk n3 -full", "n3", "stopped", "n2 follows",
+		[]click{repairsFirst, removesN3}},
+	{"paused", "pause n3", "n3", "paused", "n2 follows",
+		[]click{{label: "Resume", effect: allWell}, {label: "Kill", effect: inState("n3", "killed")}, removesN3}},
+	{"failed", "fail-disk n3; put a 1", "n3", "failed", "n2 follows", []click{repairsFirst, removesN3}},
+	{"wiped", "kill n3; wipe n3 -y", "n3", "wiped", "n2 follows", []click{replaces, removesN3}},
+	{"wiped with faults", "kill n3; wipe n3 -y; fail-disk n3; isolate n3", "n3", "wiped", "n2 follows",
+		[]click{replaces, removesN3}},
+	{"removed", "remove n3 -y", "n3", "removed", "n2 follows", []click{addsAgain}},
+	{"removed while it was down", "kill n3; remove n3 -y", "n3", "no member", "n2 follows", []click{addsAgain}},
 	{"removed with faults", "remove n3 -y; expect " + inState("n3", "removed") + " within 30s; " +
-		"fail-disk n3; partition n1 n2 | n3", "n3", "removed", []click{addsAgain}},
+		"fail-disk n3; partition n1 n2 | n3", "n3", "removed", "n2 follows", []click{addsAgain}},
 	{"removed without a leader", "remove n3 -y; expect " + inState("n3", "removed") + " within 30s; kill n1 -y",
-		"n3", "removed", []click{{label: "Add it again"}}},
+		"n3", "removed", "No majority", []click{{label: "Add it again"}}},
 	{"diverged", "kill n3; lie n2 disk; put a 1; put a 2; stop n1 -y; kill n2; start n2 n3; " +
-		"expect put a 3 succeeds within 30s; start n1", "n1", "diverged", nil},
-	{"lost majority", "kill n2 n3 -y", "n3", "killed", []click{{label: "Start", effect: "put a 1 succeeds"}}},
-	{"alone", "kill n1 n2 -y", "n3", "candidate", ofRunning("n3", isolates("n3"), click{label: "Make it lead"})},
+		"expect put a 3 succeeds within 30s; start n1", "n1", "diverged", "leads", []click{replaces, removes("n1")}},
+	{"lost majority", "kill n2 n3 -y", "n3", "killed", "No majority",
+		[]click{{label: "Start", effect: "put a 1 succeeds"}, cannotRemove}},
+	{"all killed", "kill all -y", "n3", "killed", "No node answers",
+		[]click{{label: "Start", effect: inState("n3", "running")}, cannotRemove}},
+	{"alone", "kill n1 n2 -y", "n3", "candidate", "No majority",
+		ofRunning("n3", isolates("n3"), click{label: "Make it lead"}, cannotRemove)},
 	{"wiped majority", "kill n2 n3 -y; wipe n2 -y; wipe n3 -y; expect leader fails within 30s", "n3", "wiped",
-		[]click{{label: "Replace it"}}},
-	{"partition", "partition n1 n2 | n3", "n3", "cut off", ofRunning("n3", repairs, click{label: "Make it lead"})},
-	{"leader in slow motion", "hold -pace 1.5s", "n1", "leader",
-		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"})},
-	{"follower in slow motion", "hold -pace 1.5s", "n3", "follower",
-		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"})},
-	{"hold", "hold", "n3", "follower",
-		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"})},
+		"n2 and n3 will never vote again", []click{{label: "Replace it"}, cannotRemove}},
+	{"partition", "partition n1 n2 | n3", "n3", "cut off", "n2 follows",
+		ofRunning("n3", repairs, click{label: "Make it lead"}, removesN3)},
+	{"leader in slow motion", "hold -pace 1.5s", "n1", "leader", "n1 leads",
+		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"}, cannotRemove)},
+	{"follower in slow motion", "hold -pace 1.5s", "n3", "follower", "n1 leads",
+		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"}, cannotRemove)},
+	{"hold", "hold", "n3", "follower", "n1 leads",
+		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"}, cannotRemove)},
 }
 
 // succeeds runs a line, and fails the test unless its exit code is 0.
@@ -115,7 +134,19 @@ func (w window) offers(node, shown string, clicks []click) {
 	w.Wait(fmt.Sprintf("%s === %q", offered, strings.Join(labels, ",")))
 }
 
-// TestPageButtonsOfNodes: in each state of a node, each of its buttons does what its label says, or is disabled.
+// choose clicks a button in the details of a node, and says yes to its question. It returns the button's command.
+func (w window) choose(c click) (command string) {
+	command = browse.Eval[string](w.Page, button("#details", c.label)+`.querySelector("code").textContent`)
+	w.Click(button("#details", c.label))
+	if c.asks != "" {
+		w.shows("#question[open]", c.asks)
+		w.Click(`document.querySelector("#question[open] button[value=yes]")`)
+	}
+	return command
+}
+
+// TestPageButtonsOfNodes: in each state of a node, each of its buttons does what its label says, or is disabled. After a
+// reload the page says and offers the same.
 func TestPageButtonsOfNodes(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
@@ -125,34 +156,66 @@ func TestPageButtonsOfNodes(t *testing.T) {
 			// Slow motion must not catch this write on its way, because a node that lacks a write cannot take over.
 			w.succeeds(t, "put city Rome; expect get city == Rome @all within 30s; "+state.setup)
 			w.offers(state.node, state.shown, state.clicks)
+			w.says(state.headline)
 			w.saveScreenshot(t, "node "+state.name)
 			return w
 		}
-		enabled := slices.DeleteFunc(slices.Clone(state.clicks), func(c click) bool { return c.effect == "" })
-		if len(enabled) == 0 {
-			t.Run(state.name, func(t *testing.T) {
-				t.Parallel()
-				reach(t)
-			})
-		}
-		for _, c := range enabled {
+		t.Run(state.name+"/reload", func(t *testing.T) {
+			t.Parallel()
+			w := reach(t)
+			if *site != "" { // a tab begins with a new cluster after a reload
+				return
+			}
+			w.Reload()
+			w.says(state.headline)
+			w.offers(state.node, state.shown, state.clicks)
+			w.saveScreenshot(t, "node "+state.name+" after a reload")
+		})
+		for _, c := range slices.DeleteFunc(slices.Clone(state.clicks), func(c click) bool { return c.effect == "" }) {
 			t.Run(state.name+"/"+c.label, func(t *testing.T) {
 				t.Parallel()
 				w := reach(t)
-				command := browse.Eval[string](w.Page, button("#details", c.label)+`.querySelector("code").textContent`)
-				w.Click(button("#details", c.label))
-				if c == addsAgain {
-					w.Click(`document.querySelector("#question[open] button[value=yes]")`)
-				}
-				w.ran(command)
+				w.ran(w.choose(c))
 				w.Wait(`!document.querySelector("#output .job.failed")`)
 				w.shows("#output .job:last-child pre", c.output)
+				w.Wait(`!document.querySelector("#output").textContent.includes("nothing to heal")`)
 				w.saveScreenshot(t, "node "+state.name+" after "+c.label)
 				w.succeeds(t, "expect "+c.effect+" within 30s")
 			})
+			if c == replaces || c == addsAgain {
+				t.Run(state.name+"/"+c.label+" canceled", func(t *testing.T) {
+					t.Parallel()
+					w := reach(t)
+					w.cancelsHalfway(t, state.node, c)
+				})
+			}
 		}
 	}
 }
+
+// cancelsHalfway clicks a button that makes a node new, and cancels its command at the first step that needs a message.
+// The buttons beside the command line then lead to three voters.
+func (w window) cancelsHalfway(t *testing.T, node string, c click) {
+	t.Helper()
+	w.succeeds(t, "hold -pace step")
+	w.Click(member(node))
+	command := w.choose(c)
+	w.Wait(module("playback.js") + ".then(p => p.latest().held.some(m => m.entries > 0))")
+	w.Click(button("#output", "Cancel"))
+	w.ran(command)
+	w.succeeds(t, "release; put a 1")
+	w.Wait(module("playback.js") + ".then(p => p.latest().commands.at(-1).time + 3000 < p.latest().time)")
+	w.shows("#tools button:last-child", "^(Add|Replace) "+node)
+	w.saveScreenshot(t, "canceled "+c.label)
+	asks := strings.HasPrefix(browse.Eval[string](w.Page, lastTool+".textContent"), "Replace")
+	w.Click(lastTool)
+	if asks {
+		w.Click(`document.querySelector("#question[open] button[value=yes]")`)
+	}
+	w.succeeds(t, "expect "+allWell+" within 30s")
+}
+
+const lastTool = `document.querySelector("#tools button:last-child")`
 
 // TestPageAsksBeforeItWipes: after a no, "Add it again" runs nothing.
 func TestPageAsksBeforeItWipes(t *testing.T) {
@@ -182,6 +245,10 @@ func TestPageGeneralButtonsInTrouble(t *testing.T) {
 	w.press("#tools", "heal n3; start n3")
 	w.succeeds(t, "expect "+allWell+" within 30s")
 
+	w.succeeds(t, "fail-disk n3; put a 1")
+	w.press("#tools", "heal; start n3")
+	w.succeeds(t, "expect "+allWell+" within 30s")
+
 	w.succeeds(t, "kill all -y")
 	disabled := button("#overview", "Show me one write") + `?.hasAttribute("aria-disabled")`
 	w.Wait(disabled)
@@ -191,11 +258,8 @@ func TestPageGeneralButtonsInTrouble(t *testing.T) {
 
 	w.press("#motion", "hold -pace step")
 	w.Click(button("nav", "Keys"))
-	w.shows("#found [role=status]", "messages are held: run `release`")
+	w.shows("#found", "city.*answers from its own state")
 	w.saveScreenshot(t, "keys-in-pause")
-	w.succeeds(t, "release")
-	w.Click(button("#path", "All keys"))
-	w.shows("#found ul", "city")
 }
 
 // TestTabReplacesNodes: the buttons that add a node also work in kv.html, which has no server.
@@ -209,11 +273,10 @@ func TestTabReplacesNodes(t *testing.T) {
 	w := openTab(t, "file://"+file)
 	w.succeeds(t, "remove n3 -y")
 	w.offers("n3", "removed", []click{addsAgain})
-	w.Click(button("#details", addsAgain.label))
-	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
+	w.choose(addsAgain)
 	w.succeeds(t, "expect "+allWell+" within 30s; kill n3; wipe n3 -y")
-	w.offers("n3", "wiped", []click{replaces})
-	w.Click(button("#details", replaces.label))
+	w.offers("n3", "wiped", []click{replaces, removesN3})
+	w.choose(replaces)
 	w.succeeds(t, "expect "+allWell+" within 30s")
 	w.saveScreenshot(t, "replaced-in-tab")
 }

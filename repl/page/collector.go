@@ -299,7 +299,10 @@ func (c *collector) describe(now condition.Condition) []member {
 	for name, n := range nodes {
 		if n.State != playground.Wiped { // nothing is left of it
 			waiting := member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)}
-			waiting.Fault, waiting.Outside = faultOf(c.env.Playground, name), len(c.cluster.Members) > 0
+			waiting.Fault, waiting.Outside = faultOf(c.env.Playground, name), c.cluster.FromLeader
+			if !waiting.Outside { // as after a reload while all nodes are down
+				waiting.Last, waiting.Commit, waiting.Applied = n.AppliedIndex, n.AppliedIndex, n.AppliedIndex
+			}
 			all = append(all, waiting)
 		}
 	}

@@ -82,7 +82,7 @@ func topOfTree(ctx context.Context, c *client.Client, member string, total uint6
 		if err != nil {
 			return shown, err
 		}
-		shown.Keys = append(shown.Keys, shownKey{[]byte(e.Name), shorten(e.Name), own.Value})
+		shown.Keys = append(shown.Keys, shownKey{[]byte(e.Name), shorten(e.Name), shorten(string(own.Value))})
 	}
 	var err error
 	if total == 0 {
@@ -138,7 +138,7 @@ func newestKeys(ctx context.Context, c *client.Client, member string, total uint
 
 // ownValue is a key in the state of one member.
 type ownValue struct {
-	Value  string `json:"value"`
+	Value  []byte `json:"value,omitzero"`
 	Exists bool   `json:"exists"`
 	// Old: a member that has applied more has another version of the key.
 	Old bool `json:"old"`
@@ -191,7 +191,7 @@ func readOwn(ctx context.Context, c *client.Client, member, key string) (ownValu
 		if err != nil {
 			return ownValue{}, err
 		}
-		own.Value, own.Exists, own.changed = shorten(string(kv.Value)), true, kv.ModRevision
+		own.Value, own.Exists, own.changed = kv.Value, true, kv.ModRevision
 	}
 	return own, nil
 }

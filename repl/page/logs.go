@@ -49,6 +49,9 @@ func logOf(log *kvv1.LogEntriesResponse) logState {
 		if e.GetIndex() == 1 && e.GetKind() == kvv1.LogEntry_KIND_COMMAND { // only `arrange` begins a log so
 			shown.Text, shown.Housekeeping = "sets up the cluster", true
 		}
+		if e.GetSize() == 0 { // such as the one that precedes a removal
+			shown.Housekeeping = true
+		}
 		if p := e.GetPut(); p != nil {
 			shown.Put = &put{p.GetKey(), p.GetValue(), p.GetValueSize(), p.GetConditional()}
 		}

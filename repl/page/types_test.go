@@ -24,7 +24,7 @@ var sent = []any{frame{}, reply{}, candidate{}, ownValue{}, lessons.Chapter{}}
 // renamed has the types that have another name in the page's modules, or a list of their values.
 var renamed = map[string]string{
 	"page.line": "StoryLine", "page.linkState": "Link", "page.shownKey": "Key", "lessons.Progress": "Lesson",
-	"requests.State": "'waiting' | 'succeeded' | 'failed'",
+	"page.RequestState": "'waiting' | 'succeeded' | 'failed'",
 }
 
 // typeWriter describes Go types in JSDoc, as encoding/json writes them. It takes a list to be never null, so a list

@@ -38,7 +38,7 @@
     (isPast() ? named('#motion', 'Back to now') : undefined)
 
   const { lesson } = frame
-  const isBroken = frame.links.some(link => !link.held) || frame.members.some(m => m.state !== 'running')
+  const isBroken = frame.links.some(link => !link.held) || frame.members.some(m => m.state !== 'running' && !m.outside)
 
   // Returns what a person clicks who wants to get on: to the next step of a lesson, or else to a write that succeeds.
   const wayOn = () => {

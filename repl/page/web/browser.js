@@ -1,8 +1,13 @@
-// The browser of keys: the folders of `tree`, the matches of `find`, and the `history` of a key.
-import { $, make, say, grouped } from './dom.js'
+// The browser of keys: the folders of `tree`, the matches of `find`, and the `history` of a key. Each is read again
+// when the keys have changed.
+import { $, say, grouped } from './dom.js'
+import { h, render } from './render.js'
 import { browse } from './server.js'
 import { bytesOf, indented, textOf } from './text.js'
+import { unreadable } from './values.js'
 
+/** @import { Content } from './render.js' */
+/** @import { Source } from './values.js' */
 /** @typedef {import('./text.js').Data} Data */
 /** @typedef {{key: Data, folder?: boolean, keys?: number}} Row A line of `tree` or `find`. */
 /** @typedef {{type: string, value: Data | null, revision: number, lease: number | null}} Version A line of `history`. */
@@ -17,12 +22,39 @@ const firstRows = 100, firstVersions = 10
 const mostRows = 4999 // the server allows one more
 const mostText = 100_000 // characters of a value
 
+const leastPause = 300 // ms between two reads of a list
+const pauseFactor = 5 // after a slow read, the cluster gets so many times as long for its users
+
 /** @type {(key: string) => void} Shows each member's own value of a key. */
 let compare = () => {}
+/** @type {Source} */
+let source = unreadable('Connecting to kv…')
+/** @type {string | undefined} The key whose versions are shown. */
+let opened
+
+/**
+ * @param {string} words
+ * @param {() => void} onclick
+ * @param {import('./render.js').Attributes} [attributes]
+ * @param {Content} [more]
+ */
+const button = (words, onclick, attributes, more) =>
+  h('button', { type: 'button', onclick, ...attributes }, h('span', {}, words), more)
 
 /** A list that shows the answer to one query at a time. */
 class Answer {
-  connection = new AbortController()
+  /** @type {{query: Query, limit: number, drawLine: (line: any, index: number) => Content} | undefined} */
+  asked
+  /** @type {unknown[]} */
+  lines = []
+  failure = ''
+  state = '' // of the source, when the last read began
+  at = '' // the member that it has asked
+  /** @type {AbortController | undefined} That of the read that is going on. */
+  reading
+  isAwaited = false // the person has started that read
+  isCanceled = false
+  nextRead = 0 // the earliest time for a read that the page starts
 
   /** @param {HTMLElement} section */
   constructor(section) {
@@ -31,72 +63,129 @@ class Answer {
   }
 
   /**
-   * Shows the lines of an answer as they come. One more than the limit is asked for, to know whether there are more.
    * @template T
    * @param {Query} query
    * @param {number} limit
-   * @param {(line: T, index: number) => HTMLElement} create
-   * @param {number} [scrolled] Where the list was, if it is read again with a higher limit.
+   * @param {(line: T, index: number) => Content} drawLine
    */
-  async show(query, limit, create, scrolled = 0) {
-    this.connection.abort()
-    const connection = this.connection = new AbortController()
-    this.rows.replaceChildren()
-    this.status.replaceChildren(query.command === 'find' ? 'Searching… ' : 'Reading… ', button('Cancel', () => connection.abort()))
-    let count = 0
-    const failure = await browse({ ...query, word: btoa(query.word), limit: limit + 1 }, connection.signal, (/** @type {T} */ line) => {
-      if (!connection.signal.aborted && count++ < limit) this.rows.append(create(line, count - 1))
-    })
-    if (connection !== this.connection) return
-    if (scrolled) this.rows.scrollTop = scrolled
-    const more = () => this.show(query, Math.min(3 * limit, mostRows), create, this.rows.scrollTop)
-    const none = query.command === 'find' ? 'Nothing matches.' : 'No keys.'
-    if (failure || count <= limit) this.status.replaceChildren(failure || (count ? '' : none))
-    else this.status.replaceChildren(`The first ${grouped(limit)}. `, limit < mostRows ? button('Show more', more) : 'Search for the others.')
+  show(query, limit, drawLine) {
+    this.close()
+    this.asked = { query, limit, drawLine }
+    this.read(true)
+  }
+
+  close() {
+    this.reading?.abort()
+    this.asked = this.reading = undefined
+    this.lines = []
+    render(this.rows)
+  }
+
+  /** Reports whether the lines are the current ones, or are about to be replaced by them. */
+  isCurrent = () => !source.doubt && !this.failure && (this.state === source.state || !source.isCostly)
+
+  /** Reads again if the keys have changed. A read does not wait for a member that has fallen silent. */
+  keepUp() {
+    if (!this.asked) return
+    const isOutdated = this.state !== source.state && !this.isCanceled && !source.isCostly && !document.hidden
+    const isDue = this.reading ? !source.answering.includes(this.at) : performance.now() >= this.nextRead
+    if (isOutdated && isDue) this.read(false)
+    else this.drawStatus()
+  }
+
+  /**
+   * Asks for one line more than the limit, to know whether there are more. The old lines stay until the end. An empty
+   * list fills as the lines come.
+   * @param {boolean} isAwaited
+   */
+  async read(isAwaited) {
+    if (!this.asked) return
+    const { query, limit } = this.asked
+    const { state, at, obstacle } = source
+    const began = performance.now()
+    this.reading?.abort()
+    const reading = new AbortController()
+    /** @type {unknown[]} */
+    const lines = []
+    if (!this.lines.length) this.lines = lines
+    Object.assign(this, { state, at, reading, isAwaited, isCanceled: false })
+    this.drawStatus()
+    const drawing = setInterval(() => this.lines === lines && this.draw(), leastPause)
+    const request = { ...query, word: btoa(query.word), limit: limit + 1, at }
+    const failure = obstacle ?? (await browse(request, reading.signal, (/** @type {unknown} */ line) => lines.push(line)))
+    clearInterval(drawing)
+    if (reading !== this.reading) return
+    Object.assign(this, { lines, failure, reading: undefined, isCanceled: reading.signal.aborted })
+    this.nextRead = performance.now() + Math.max(leastPause, pauseFactor * (performance.now() - began))
+    this.draw()
+  }
+
+  draw() {
+    if (this.asked) render(this.rows, this.lines.slice(0, this.asked.limit).map(this.asked.drawLine))
+    this.drawStatus()
+  }
+
+  drawStatus() {
+    if (this.asked) render(this.status, this.statusOf(this.asked))
+  }
+
+  /** @param {{query: Query, limit: number}} asked */
+  statusOf(asked) {
+    const { query, limit } = asked
+    if (this.reading && this.isAwaited)
+      return [query.command === 'find' ? 'Searching… ' : 'Reading… ', button('Cancel', () => this.reading?.abort())]
+    const again = button('Read again', () => this.read(true))
+    if (this.failure) return [`${this.failure} `, !source.obstacle && again]
+    const readMore = () => {
+      asked.limit = Math.min(3 * limit, mostRows)
+      this.read(true)
+    }
+    const more = limit < mostRows ? button('Show more', readMore) : 'Search for the others.'
+    return [
+      this.lines.length === 0 && (query.command === 'find' ? 'Nothing matches. ' : 'No keys. '),
+      this.lines.length > limit && [`The first ${grouped(limit)}. `, more, ' '],
+      source.isCostly && this.state !== source.state ? ['The keys may have changed. ', again] : source.doubt,
+    ]
   }
 }
 
 const found = new Answer($('#found')), versions = new Answer($('#versions'))
 
 /**
- * @param {string} words
- * @param {() => void} click
- * @param {(Node | string)[]} more
+ * Keeps the open lists up to date.
+ * @param {Source} latest That of each frame.
  */
-function button(words, click, ...more) {
-  const element = make('button', { type: 'button' }, make('span', {}, words), ...more)
-  element.addEventListener('click', click)
-  return element
+export function readFrom(latest) {
+  const wasCurrent = versions.isCurrent()
+  source = latest
+  found.keepUp()
+  versions.keepUp()
+  if (versions.isCurrent() !== wasCurrent) versions.draw()
 }
 
 /**
  * @param {Row} row
  * @param {string[]} path The folders that lead to the row, from the top.
  */
-function createRow({ key, folder, keys = 0 }, path) {
+function drawRow({ key, folder, keys = 0 }, path) {
   const bytes = bytesOf(key), name = textOf(bytes.slice(path.at(-1)?.length) || bytes)
-  if (folder) return make('li', {}, button(name, () => openFolder([...path, bytes]), make('small', {}, `${grouped(keys)} ${keys === 1 ? 'key' : 'keys'}`)))
-  const element = button(name, () => {
-    found.rows.querySelector('[aria-current]')?.removeAttribute('aria-current')
-    element.setAttribute('aria-current', 'true')
-    openKey(bytes)
-  })
-  return make('li', {}, element)
+  const count = h('small', {}, `${grouped(keys)} ${keys === 1 ? 'key' : 'keys'}`)
+  if (folder) return h('li', { key: `folder ${bytes}` }, button(name, () => openFolder([...path, bytes]), {}, count))
+  return h('li', { key: `key ${bytes}` }, button(name, () => openKey(bytes), { 'aria-current': bytes === opened && 'true' }))
 }
 
 /** @param {string[]} path The prefixes of the folders from the top, which is none. */
 function openFolder(path) {
   form.reset()
-  const steps = path.map((prefix, i) => button(textOf(prefix.slice(path[i - 1]?.length)), () => openFolder(path.slice(0, i + 1))))
-  for (const step of steps) step.translate = false
-  showPath(...steps)
-  found.show({ command: 'tree', word: path.at(-1) ?? '' }, firstRows, (/** @type {Row} */ row) => createRow(row, path))
+  const nameOf = (/** @type {number} */ i) => textOf(path[i].slice(path[i - 1]?.length))
+  showPath(path.map((_, i) => button(nameOf(i), () => openFolder(path.slice(0, i + 1)), { translate: 'no' })))
+  found.show({ command: 'tree', word: path.at(-1) ?? '' }, firstRows, (/** @type {Row} */ row) => drawRow(row, path))
 }
 
-/** @param {(Node | string)[]} steps */
-function showPath(...steps) {
+/** @param {Content} steps */
+function showPath(steps) {
   const hadFocus = $('#found').contains(document.activeElement) // on a button that is about to go
-  $('#path').replaceChildren(button('All keys', () => openFolder([])), ...steps)
+  render($('#path'), button('All keys', () => openFolder([])), steps)
   if (hadFocus) $('#path button:last-of-type').focus()
   closeKey()
 }
@@ -106,26 +195,30 @@ function showPath(...steps) {
  * @param {Version} version
  * @param {number} index
  */
-function createVersion({ type, value, revision, lease }, index) {
+function drawVersion({ type, value, revision, lease }, index) {
   const bytes = bytesOf(value ?? ''), text = textOf(bytes.slice(0, mostText), true)
-  const facts = [index ? '' : 'now', `revision ${revision}`, type === 'delete' ? 'deleted' : `${grouped(bytes.length)} B`, lease ? 'with a lease' : '']
+  const age = index ? '' : versions.isCurrent() ? 'now' : 'last known'
+  const facts = [age, `revision ${revision}`, type === 'delete' ? 'deleted' : `${grouped(bytes.length)} B`, lease ? 'with a lease' : '']
   const title = facts.filter(Boolean).join(' · ')
-  if (type === 'delete') return make('li', { class: 'deleted' }, title)
+  if (type === 'delete') return h('li', { key: revision, class: 'deleted' }, title)
   const shown = bytes.length > mostText ? `${text}…\n(get KEY -raw in the shell prints all of it)` : indented(text)
-  const summary = make('summary', {}, make('span', {}, title), make('code', {}, text.slice(0, 200)))
-  return make('li', {}, make('details', { open: index === 0 }, summary, make('pre', {}, shown)))
+  const summary = h('summary', {}, h('span', {}, title), h('code', {}, text.slice(0, 200)))
+  return h('li', { key: revision }, h('details', { open: index === 0 }, summary, h('pre', {}, shown)))
 }
 
 /** @param {string} key */
 function openKey(key) {
+  opened = key
+  found.draw()
   $('#versions').hidden = false
   say($('#versions h3'), textOf(key))
   $('#compare').onclick = () => compare(key)
-  versions.show({ command: 'history', word: key }, firstVersions, createVersion)
+  versions.show({ command: 'history', word: key }, firstVersions, drawVersion)
 }
 
 function closeKey() {
-  versions.connection.abort()
+  opened = undefined
+  versions.close()
   $('#versions').hidden = true
 }
 
@@ -142,13 +235,13 @@ export function openBrowser(folder, onCompare) {
 form.addEventListener('submit', event => {
   event.preventDefault()
   if (!pattern.value && !value.value) return openFolder([])
-  showPath(make('small', {}, 'search'))
+  showPath(h('small', {}, 'search'))
   const query = { command: 'find', word: bytesOf(pattern.value), value: value.value, regex: regex.checked }
-  found.show(query, firstRows, (/** @type {Row} */ row) => createRow(row, []))
+  found.show(query, firstRows, (/** @type {Row} */ row) => drawRow(row, []))
 })
 $('#back').addEventListener('click', closeKey)
 addEventListener('tab', () => {
   if ($('#browser').checkVisibility()) return
-  found.connection.abort()
+  found.close()
   closeKey()
 })

@@ -1,6 +1,6 @@
 // The column beside the picture, outside of the course: the welcome, the stages of a write, or the meters and what has
 // happened.
-import { ofLoad, onlyIf } from './commands.js'
+import { ofLoad, ofNewNode, onlyIf } from './commands.js'
 import { followedWrite, hasMeters, isAtRest, isWelcome, learn, playAt } from './controls.js'
 import { nextLesson } from './course.js'
 import { hasDetails } from './details.js'
@@ -155,15 +155,20 @@ function storyOf({ commands, story }, said) {
   )
 }
 
-/** @type {(frame: Moment, said: string[]) => Shape} */
-const overview = (frame, said) =>
+/** @type {(frame: Moment, latest: Frame, said: string[]) => Shape} */
+const overview = (frame, latest, said) =>
   h(
     'div',
     { key: 'overview', id: 'overview' },
     !frame.playground && h('h2', {}, frame.cluster_name || 'The cluster'),
     frame.playground && !slowWrite && !frame.lesson && !frame.load &&
       firstWriteButton('button play', frame.quorum.reachable >= frame.quorum.needed),
-    button(ofLoad(frame, loadRate), { key: 'load' }),
+    h(
+      'div',
+      { key: 'offers', class: 'offers' },
+      button(ofLoad(frame, loadRate), { key: 'load' }),
+      frame.playground && !frame.lesson && button({ ...ofNewNode(latest), isQuiet: true }, { key: 'add' }),
+    ),
     hasMeters(frame) && metersOf(frame), // below the button, which keeps its place when they appear
     h('h3', { 'aria-level': 2 }, 'What happened'),
     storyOf(frame, said),
@@ -178,7 +183,7 @@ const overview = (frame, said) =>
 export function drawColumn(frame, latest, said) {
   if (frame.slow_motion && frame.request?.state === 'waiting') slowWrite = frame.request.id
   const write = followedWrite(frame, slowWrite)
-  const view = isWelcome(latest) ? welcome(frame.members.length) : write ? stagesOf(write) : overview(frame, said)
+  const view = isWelcome(latest) ? welcome(frame.members.length) : write ? stagesOf(write) : overview(frame, latest, said)
   // On a phone, each view is arranged to be read from the top of the panel.
   if (view.attributes.id !== $('#cluster > div')?.id) $('#panel').scrollTop = 0
   render($('#cluster'), view)

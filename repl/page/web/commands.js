@@ -1,11 +1,12 @@
 // The commands that the page offers.
 import { grouped } from './dom.js'
-import { holds, isRunning, leaderOf, linkOf } from './frame.js'
+import { holds, isBeyondRepair, isRunning, leaderOf, linkOf, lostMajority, memberOf } from './frame.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Link, Message } from './types.js' */
 /** @import { Offer } from './controls.js' */
 
+const allNodes = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6', 'n7', 'n8', 'n9']
 const pairs = ['city Lima', 'pet dog', 'city Oslo', 'pet fish', 'city Rome', 'pet cat']
 
 /**
@@ -34,10 +35,82 @@ const changing = (frame, words, command, question) => ({
 export const onlyIf = (canWork, offer) => (canWork ? offer : { ...offer, command: '', shown: offer.command })
 
 /** @param {Member} member */
-const needsRepair = ({ state, fault }) => state === 'failed' || fault === 'broken disk' || fault === 'full disk'
+const needsRepair = ({ fault }) => fault === 'broken disk' || fault === 'full disk'
 
 /** @param {Member} member */
 const startOf = member => `${needsRepair(member) ? `heal ${member.name}; ` : ''}start ${member.name}`
+
+/** @type {(frame: Frame, name: string) => boolean} */
+const hasBrokenLink = (frame, name) => frame.links.some(l => isFault(l) && (l.from === name || l.to === name))
+
+/** @param {Member} member */
+const canStart = ({ state, outside }) => ['killed', 'stopped', 'failed'].includes(state) && !outside
+
+/**
+ * Reports whether a leader could commit a change of the members.
+ * @param {Frame} frame
+ */
+const canChangeMembers = frame =>
+  Boolean(leaderOf(frame)) && (holds(frame) || frame.quorum.reachable >= frame.quorum.needed)
+
+/**
+ * Returns the offer that makes a new member of a node that cannot return with its data.
+ * @type {(frame: Frame, words: string, member: Member) => Offer}
+ */
+function ofRenewal(frame, words, { name, state, outside, fault }) {
+  const isMember = !outside && state !== 'removed'
+  const steps = [
+    (fault || hasBrokenLink(frame, name)) && `heal ${name}`,
+    state !== 'wiped' && `wipe ${name} -y`,
+    isMember && `remove ${name} -y`,
+    `add ${name}`,
+  ]
+  const first = state === 'wiped' ? `Remove ${name} from the cluster` : `Delete the data of ${name}`
+  const question = `${first}, and add it as a new node?`
+  return onlyIf(canChangeMembers(frame), { words, command: steps.filter(Boolean).join('; '), question })
+}
+
+/**
+ * Returns the offer of `remove`, which asks by itself. It refuses unless the others are a majority, and it needs
+ * messages even for its question.
+ * @type {(frame: Frame, member: Member) => Offer}
+ */
+function ofRemoval(frame, member) {
+  const others = frame.members.filter(m => m !== member && m.voter)
+  const hasMajority = 2 * others.filter(m => m.reachable).length > others.length
+  return onlyIf(canChangeMembers(frame) && hasMajority && !holds(frame), offer('Remove', `remove ${member.name}`))
+}
+
+/**
+ * Returns the offer of a new node with the first free name. A node that was wiped and removed has left the picture, so
+ * this also brings such a node back.
+ * @param {Frame} frame
+ */
+export function ofNewNode(frame) {
+  const name = allNodes.find(name => !memberOf(frame, name))
+  return onlyIf(Boolean(name) && canChangeMembers(frame), offer('Add a node', `add ${name ?? ''}`.trim()))
+}
+
+/**
+ * Returns the next step from any trouble to a cluster with all of its nodes.
+ * @param {Frame} frame
+ * @returns {Offer}
+ */
+function ofRepair(frame) {
+  const { members } = frame
+  if (lostMajority(frame).length > 0) return offer('What now?', 'health')
+  const failed = members.filter(m => m.state === 'failed' && canStart(m))
+  const isBroken = frame.links.some(isFault) || members.some(m => m.state === 'paused') || failed.some(needsRepair)
+  if (isBroken) return offer('Repair', failed.length ? `heal; start ${failed.map(m => m.name).join(' ')}` : 'heal')
+  const down = members.find(canStart)
+  if (down) return offer(`Start ${down.name}`, startOf(down))
+  if (members.some(m => m.fault)) return offer('Repair', 'heal')
+  const lost = members.find(m => isBeyondRepair(m) && !m.outside)
+  if (lost) return ofRenewal(frame, `Replace ${lost.name}`, lost)
+  const missing = members.length < frame.first_nodes.length && frame.first_nodes.find(name => !memberOf(frame, name))
+  if (missing) return onlyIf(canChangeMembers(frame), offer(`Add ${missing}`, `add ${missing}`))
+  return offer('Repair', 'heal')
+}
 
 /** @param {Frame} frame */
 function ofWrite(frame) {
@@ -55,8 +128,6 @@ export function general(frame) {
   if (!frame.playground)
     return [ofWrite(frame), offer('Health', 'health'), ...(frame.status_only ? [] : [offer('Why?', 'why')])]
   const leader = leaderOf(frame)
-  const down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
-  const isBroken = frame.links.some(isFault) || frame.members.some(m => m.state === 'paused')
   return [
     ofWrite(frame),
     {
@@ -65,7 +136,7 @@ export function general(frame) {
       shown: `kill ${leader?.name ?? ''}`.trim(),
     },
     offer('Why?', 'why'),
-    down && !isBroken ? offer(`Start ${down.name}`, startOf(down)) : offer('Repair', 'heal'),
+    ofRepair(frame),
   ]
 }
 
@@ -125,10 +196,8 @@ export function ofMember(frame, member) {
   const details = [on('Details', 'status'), ...(frame.status_only ? [] : [on('Log', 'log')])]
   const transfer = ofTransfer(frame, member)
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details
-  const isBroken = frame.links.some(l => isFault(l) && (l.from === name || l.to === name))
-  /** @type {(words: string, first: string, question?: string) => Offer} */
-  const adding = (words, first, question) =>
-    onlyIf(Boolean(leaderOf(frame)), { words, command: `heal ${name}; ${first} ${name} -y; add ${name}`, question })
+  const isBroken = hasBrokenLink(frame, name)
+  const removal = member.outside ? [] : [ofRemoval(frame, member)]
   switch (member.state) {
     case 'running':
       return [
@@ -138,20 +207,19 @@ export function ofMember(frame, member) {
         isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
         holds(frame) && !leads && !getsHeartbeats(frame, name) ? on('Run for leader', 'elect') : transfer,
         ...details,
+        ...removal,
       ]
     case 'starting':
     case 'silent':
-      return [on('Kill', 'kill'), ...details]
+      return [on('Kill', 'kill'), ...details, ...removal]
+    case 'joining': // its `add` runs, and can be canceled
+      return isBroken || member.fault ? [on('Repair', 'heal')] : [offer('Health', 'health')]
     case 'paused':
-      return [on('Resume', 'resume'), on('Kill', 'kill')]
-    case 'wiped':
-      return [adding('Replace it', 'remove')]
-    case 'removed':
-      return [adding('Add it again', 'wipe', `Delete the data of ${name}, and add it as a new node?`)]
-    case 'diverged': // it refuses to start
-      return []
+      return [on('Resume', 'resume'), on('Kill', 'kill'), ...removal]
     default:
-      return [offer(needsRepair(member) ? 'Repair and start' : 'Start', startOf(member))]
+      if (member.outside || member.state === 'removed') return [ofRenewal(frame, 'Add it again', member)]
+      if (isBeyondRepair(member)) return [ofRenewal(frame, 'Replace it', member), ...removal]
+      return [offer(needsRepair(member) ? 'Repair and start' : 'Start', startOf(member)), ...removal]
   }
 }
 

@@ -11,7 +11,8 @@ import { visible } from './words.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Fact, Message } from './types.js' */
-/** @typedef {{title: string, facts: Fact[], offers: import('./controls.js').Offer[]}} About */
+/** @import { Content } from './render.js' */
+/** @typedef {{title: Content, facts: Fact[], offers: import('./controls.js').Offer[], content?: Content}} About */
 
 /** @type {HTMLElement} */ const panel = $('#details')
 
@@ -24,7 +25,7 @@ let shown
 let opener = null
 
 /** @param {Subject} about */
-function open(about) {
+export function showDetails(about) {
   subject = about
   opener = document.activeElement
   if (shown) drawDetails(shown)
@@ -42,7 +43,7 @@ export const hasDetails = () => subject !== undefined
 
 /** @param {string} name */
 export const showMember = name =>
-  open(frame => {
+  showDetails(frame => {
     const member = memberOf(frame, name)
     return member && { title: name, facts: member.facts ?? [], offers: ofMember(frame, member) }
   })
@@ -52,11 +53,11 @@ export const showMember = name =>
  * @param {string} b
  */
 export const showLink = (a, b) =>
-  open(frame => ({ title: `The link between ${a} and ${b}`, facts: [], offers: ofLink(frame, a, b) }))
+  showDetails(frame => ({ title: `The link between ${a} and ${b}`, facts: [], offers: ofLink(frame, a, b) }))
 
 /** @param {Message} message */
 export const showMessage = message =>
-  open(frame => ({
+  showDetails(frame => ({
     title: `${message.from} → ${message.to}: ${message.text}`,
     facts: message.facts,
     offers: ofMessage(frame, message),
@@ -67,7 +68,7 @@ export const showMessage = message =>
  * @param {number} index
  */
 export const showEntry = (name, index) =>
-  open(frame => {
+  showDetails(frame => {
     const member = memberOf(frame, name)
     const entry = member && entryAt(member, index)
     if (!member || !entry) return undefined
@@ -105,6 +106,7 @@ export function drawDetails(frame) {
         h('div', {}, name && h('dt', {}, name), h('dd', {}, value.split('\n').map(visible).join('; '))),
       ),
     ),
+    about.content,
     h('div', { class: 'offers' }, !isPast() && about.offers.map(offer => button(offer, { key: offer.command }))),
     h('button', { type: 'button', class: 'close', onclick: close }, 'Close'),
   )

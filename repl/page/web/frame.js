@@ -2,15 +2,35 @@
 
 /** @import * as Sent from './types.js' */
 /** @typedef {Sent.Entry & {replaced?: boolean}} Entry playback.js marks an entry that is about to leave the log. */
-/** @typedef {Sent.OwnValue & {bytes?: string}} OwnValue The bytes are those of its key. */
 /**
- * @typedef {Omit<Sent.Member, 'log'> & {log: Entry[], own?: OwnValue}} Member keys.js adds the member's own value of
- *   the selected key.
+ * @typedef {{bytes: string, letter: string, exists: boolean, old: boolean, forms: string[]}} OwnValue What the picture
+ *   shows of a Variant in values.js. The bytes are those of its key.
+ */
+/**
+ * @typedef {Omit<Sent.Member, 'log'> & {log: Entry[], own?: OwnValue}} Member follow.js adds the member's own value of
+ *   the followed key.
  */
 /** @typedef {Omit<Sent.Frame, 'members'> & {members: Member[]}} Frame */
 
 /** @param {Member} member */
 export const isRunning = member => member.state === 'running'
+
+/**
+ * Reports whether a node can never vote again, because its data is gone or differs from that of the others.
+ * @param {Member} member
+ */
+export const isBeyondRepair = ({ state }) => state === 'wiped' || state === 'diverged'
+
+/**
+ * Returns the voters that are beyond repair, if the others are too few for a majority.
+ * @param {Frame} frame
+ */
+export function lostMajority({ members, quorum: { voters, needed, reachable } }) {
+  const lost = members.filter(m => m.voter && isBeyondRepair(m)).map(m => m.name)
+  // A node that is not listed as a voter may know a newer list.
+  const mayKnowMore = members.some(m => !m.voter && !m.outside && !isBeyondRepair(m) && m.state !== 'removed')
+  return reachable < needed && voters - lost.length < needed && !mayKnowMore ? lost : []
+}
 
 /**
  * Reports whether the messages of some link are held. A single node has no link, but its timer waits.

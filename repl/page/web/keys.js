@@ -1,78 +1,34 @@
-// The list of keys. While one is selected, the data column shows each member's own value of it.
+// The list of the newest keys, beside the browser of keys. A click follows one.
 import { openBrowser } from './browser.js'
 import { $ } from './dom.js'
+import { follow, followedKey, stopFollowing } from './follow.js'
 import { currentTab, openTab } from './panes.js'
 import { h, render } from './render.js'
-import { values } from './server.js'
-import { textOf } from './text.js'
 import { count, visible } from './words.js'
 
-/** @import { Frame, Member, OwnValue } from './frame.js' */
-/** @import { Key } from './types.js' */
+/** @import { Frame } from './frame.js' */
 
-const pause = 200 // ms between two questions to the members
-
-/** @type {Key | undefined} */
-let selected
-/** @type {Map<string, OwnValue>} The last answers, by member. */
-let answers = new Map()
-/** @type {string[]} */
-let running = []
-
-/** Returns the name of the selected key. */
-export const selectedKey = () => selected?.key
-
-/**
- * Gives the members of a new frame their own values, so that a replay has them, too.
- * @param {Member[]} members
- */
-export function addOwnValues(members) {
-  running = members.filter(m => m.state === 'running').map(m => m.name)
-  for (const m of members) m.own = m.state === 'running' ? answers.get(m.name) : undefined
+/** @param {string} bytes Those of a key, in base64. */
+function showOnEachNode(bytes) {
+  follow(bytes)
+  openTab('cluster')
 }
 
-/**
- * Returns a member's own value of the selected key.
- * @param {Member} member
- */
-export const ownValue = ({ own }) => (selected && own?.bytes === selected.bytes ? own : undefined)
-
-/**
- * Selects a key, or none if it is the selected one.
- * @param {Key} key
- */
-async function toggle(key) {
-  const mine = (selected = key.bytes === selected?.bytes ? undefined : { ...key })
-  while (mine && mine === selected) {
-    /** @type {Record<string, OwnValue>} */
-    const byMember = await values(mine.bytes, running).catch(() => ({})) // the page reports a lost connection
-    if (mine === selected)
-      answers = new Map(Object.entries(byMember).map(([name, own]) => [name, { ...own, bytes: mine.bytes }]))
-    await new Promise(resolve => setTimeout(resolve, pause))
-  }
-}
-
-/**
- * Shows a folder in the browser of keys, which can select a key.
- * @param {string} folder
- */
-const browse = folder =>
-  openBrowser(folder, key => {
-    if (btoa(key) !== selected?.bytes) toggle({ bytes: btoa(key), key: textOf(key), value: '' })
-    openTab('cluster')
-  })
+/** @param {string} folder */
+const browse = folder => openBrowser(folder, key => showOnEachNode(btoa(key)))
 addEventListener('tab', () => {
   if (currentTab() === 'keys') browse('')
 })
 
 /**
- * Draws the keys of a frame. The selected key stays in the list, even if it was deleted: a member may still have it.
+ * Draws the keys of a frame. The followed key stays in the list, even if it was deleted: a member may still have it.
  * @param {Frame} frame
  */
 export function drawKeys({ keys, groups, key_count: total, unlisted, members, status_only: statusOnly }) {
   // As after a restart.
   const none = members.some(m => m.state === 'running' && m.applied === m.last) ? 'No keys yet' : 'No keys applied yet'
-  const kept = selected && !keys.some(k => k.bytes === selected?.bytes) ? [{ ...selected, value: '' }] : []
+  const followed = followedKey()
+  const kept = followed && !keys.some(k => k.bytes === followed.bytes) ? [{ ...followed, key: followed.name, value: '' }] : []
   /**
    * @type {(key: string, name: string, value: string, attributes: import('./render.js').Attributes) =>
    *   import('./render.js').Shape}
@@ -83,10 +39,6 @@ export function drawKeys({ keys, groups, key_count: total, unlisted, members, st
       { key },
       h('button', { type: 'button', ...attributes }, h('span', {}, visible(name)), h('code', {}, visible(value))),
     )
-  const select = (/** @type {Key} */ key) => {
-    toggle(key)
-    if (selected) openTab('cluster')
-  }
   render(
     $('#keys'),
     h('h2', { 'aria-level': 1 }, total ? count(total, 'key') : unlisted ? 'Keys' : none),
@@ -98,8 +50,8 @@ export function drawKeys({ keys, groups, key_count: total, unlisted, members, st
       { translate: 'no' },
       [...kept, ...keys].map(key =>
         row(key.bytes, key.key, key.value, {
-          'aria-pressed': String(key.bytes === selected?.bytes),
-          onclick: () => select(key),
+          'aria-pressed': String(key.bytes === followed?.bytes),
+          onclick: () => (key.bytes === followed?.bytes ? stopFollowing() : showOnEachNode(key.bytes)),
         }),
       ),
       groups.map(({ bytes, prefix, count: number }) =>

@@ -5,12 +5,13 @@ import { edgeAfter } from './columns.js'
 import { grouped } from './dom.js'
 import { drawCell, drawGhost } from './entries.js'
 import { drawVote } from './figure.js'
+import { followedKey, ownValue, showValues } from './follow.js'
 import { hides, isRunning, leaderOf } from './frame.js'
-import { ownValue, selectedKey } from './keys.js'
 import { laneTop } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { h } from './render.js'
-import { at, field, path, rect, span, text } from './svg.js'
+import { at, caption, clickable, field, path, rect, span, text } from './svg.js'
+import { charactersOf } from './text.js'
 import { count, range } from './words.js'
 
 /** @import { Member } from './frame.js' */
@@ -31,7 +32,7 @@ export const drawBands = ({ layout }) =>
  * Draws the row of indexes.
  * @param {Stage} stage
  */
-export function drawHead({ frame, layout: { headY, logLeft, phone }, columns: { columns, dataX, gap }, room }) {
+export function drawHead({ frame, layout: { headY, logLeft, logRight, phone }, columns: { columns, dataX, gap }, room }) {
   room.take({ x: logLeft - 50, y: headY - 5, width: 80, height: 16 })
   const isWhole = frame.busy || frame.status_only
   return [
@@ -49,8 +50,18 @@ export function drawHead({ frame, layout: { headY, logLeft, phone }, columns: { 
           text(0, 0, size, isBold ? 'bold middle' : 'soft middle', fitted(forms, width + gap - 1, size, isBold)),
         )
       }),
-    dataX > 0 && text(dataX, headY, 14, 'bold', 'Data'),
+    dataX > 0 && text(dataX, headY, 14, 'bold data-title', titleOfData(logRight + 6 - dataX)),
   ]
+}
+
+/**
+ * Returns the heading of the data column. Of a long key it has the end, in which keys usually differ.
+ * @param {number} width
+ */
+function titleOfData(width) {
+  const name = followedKey()?.name ?? 'Data'
+  const end = charactersOf(name).slice(-40)
+  return fitted([name, ...end.map((_, i) => `…${end.slice(i).join('')}`)], width, 14, true)
 }
 
 /**
@@ -131,20 +142,14 @@ function drawProgress(member, { frame, layout, columns, fields, room }) {
 }
 
 /**
- * Returns the lines of the data column: the member's own keys, or its value of the selected one.
+ * Returns the lines of the data column, which has the member's own keys.
  * @param {Member} member
  * @param {Stage} stage
  * @returns {{forms: string[], look: string}[]}
  */
 function dataOf(member, { frame, layout, isWelcome }) {
   const note = (/** @type {string} */ words) => [{ forms: [words], look: 'soft' }]
-  const own = ownValue(member)
   if (!isRunning(member)) return note('–')
-  if (own)
-    return [
-      { forms: own.exists ? [`${selectedKey()} = ${own.value}`, own.value] : ['no such key'], look: '' },
-      ...(own.old ? note('old') : []),
-    ]
   if (frame.status_only) return note(member.revision ? `revision ${grouped(member.revision)}` : '–')
   if (!member.key_count) return note(isWelcome ? 'no keys yet' : 'no keys')
   if (!member.data?.length) return [{ forms: [count(member.key_count, 'key')], look: '' }]
@@ -180,6 +185,32 @@ function drawData(member, stage) {
 }
 
 /**
+ * Draws a member's own value of the followed key. If the values differ, each has a letter.
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+function drawOwnValue(member, { columns: { dataX }, layout: { entryHeight, logRight } }) {
+  const own = isRunning(member) ? ownValue(member) : undefined
+  const height = Math.min(entryHeight, 44)
+  const left = dataX + (own?.letter ? 21 : 0)
+  const hasTwoRows = own?.old && height >= 36
+  const oldWidth = own?.old && !hasTwoRows ? 22 : 0
+  const value = fitted(own?.forms ?? ['no answer'], logRight - 4 - oldWidth - left, 13)
+  const { texts, words } = caption(
+    own?.letter && text(dataX + 7, 4, 12, 'letter bold middle', own.letter),
+    text(left, hasTwoRows ? -3 : 4.5, 13, own?.exists ? '' : 'soft', value),
+    own?.old && (hasTwoRows ? text(left, 13, 12, 'soft', 'old') : text(logRight - 3, 4.5, 12, 'soft end', 'old')),
+  )
+  return h(
+    'g',
+    { key: 'own', class: 'data own', ...clickable(`${member.name}: ${words}`, showValues) },
+    rect(dataX - 7, -height / 2, logRight + 7 - dataX, height, 7, own?.old ? 'old' : ''),
+    own?.letter && h('circle', { cx: dataX + 7, r: 9 }),
+    texts,
+  )
+}
+
+/**
  * On the first screen, an empty place in each log says what is going to be there.
  * @param {Member} member
  * @param {Stage} stage
@@ -209,7 +240,7 @@ export const drawLane = (member, stage) =>
     },
     stage.columns.columns.map(column => drawCell(member, column, stage)),
     drawInvitation(member, stage),
-    drawData(member, stage),
+    followedKey() ? drawOwnValue(member, stage) : drawData(member, stage),
     drawVote(member, stage),
     drawFlag(member, stage),
     drawProgress(member, stage),

@@ -1,4 +1,5 @@
 // Measures text in the page's font.
+import { charactersOf } from './text.js'
 import { visible } from './words.js'
 
 const mostMeasured = 2000
@@ -35,7 +36,7 @@ export function fitted(forms, width, size, bold = false) {
   const fits = (/** @type {string} */ text) => widthOf(text, size, bold) <= width
   const whole = forms.map(visible).find(fits)
   if (whole !== undefined) return whole
-  const characters = [...visible(forms.at(-1) ?? '')]
+  const characters = charactersOf(visible(forms.at(-1) ?? ''))
   while (characters.length > 0 && !fits(`${characters.join('')}…`)) characters.pop()
   return `${characters.join('')}…`
 }

@@ -25,6 +25,8 @@ function roleOf(member, frame) {
     quorum: { reachable, needed },
     status_only: statusOnly,
   } = frame
+  if (member.outside && isRunning(member)) return { word: 'no member', look: 'waiting', remark: member.fault }
+  if (member.outside && member.state !== 'removed') return { word: member.state, look: 'down', remark: 'no member' }
   if (!isRunning(member))
     return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: member.fault }
   // But tells this user no more.

@@ -1,4 +1,5 @@
 // The page: it takes the frames of the server, and draws the moment that the person looks at.
+import { readFrom } from './browser.js'
 import { moodAt, noteFrame, stir } from './calm.js'
 import { chooseColors } from './colors.js'
 import { drawColumn, endFirstWrite } from './column.js'
@@ -7,8 +8,9 @@ import { isWelcome } from './controls.js'
 import { drawCourse, loadCourse } from './course.js'
 import { drawDetails } from './details.js'
 import { $ } from './dom.js'
+import { addOwnValues, stopFollowing } from './follow.js'
 import { drawHeadline, sayHeadline } from './headline.js'
-import { addOwnValues, drawKeys } from './keys.js'
+import { drawKeys } from './keys.js'
 import { drawLesson } from './lesson.js'
 import { drawControls } from './motion.js'
 import { lastAnswer } from './output.js'
@@ -20,6 +22,7 @@ import { render } from './render.js'
 import { listen } from './server.js'
 import { button } from './shell.js'
 import { drawTimeline } from './timeline.js'
+import { sourceOf, unreadable } from './values.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Lesson } from './types.js' */
@@ -33,6 +36,7 @@ const calmStep = 50 // ms between two places of such a heartbeat
 const body = document.body
 
 let lost = '' // why there is no connection
+let cluster = '' // the ID of the last one that has answered
 let drawn = -Infinity
 
 /** @param {number} time */
@@ -102,7 +106,10 @@ let lesson
  */
 function followLesson({ lesson: now, playground }) {
   if (playground && (lesson === undefined || now?.done !== lesson?.done)) loadCourse()
-  if (now && (now.name !== lesson?.name || now.step !== lesson.step)) openTab('lesson')
+  if (now && (now.name !== lesson?.name || now.step !== lesson.step)) {
+    stopFollowing() // the step speaks of its own keys
+    openTab('lesson')
+  }
   if (!now && currentTab() === 'lesson') openTab('cluster')
   if (Boolean(now?.scene?.fields) !== Boolean(lesson?.scene?.fields)) fields.checked = Boolean(now?.scene?.fields)
   lesson = now
@@ -113,6 +120,7 @@ function setLost(reason) {
   lost = reason
   body.classList.toggle('lost', lost !== '')
   if (isEmpty() && lost) sayHeadline(lost)
+  if (lost) readFrom(unreadable(lost))
 }
 
 $('nav').addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
@@ -131,7 +139,10 @@ addEventListener('command', drawAtOnce) // its button is busy now
 /** @param {Frame} frame */
 function take(frame) {
   setLost('')
+  if (frame.cluster && frame.cluster !== cluster) stopFollowing()
+  cluster = frame.cluster || cluster
   addOwnValues(frame.members)
+  readFrom(sourceOf(frame))
   noteFrame(frame, performance.now())
   chooseColors(frame)
   add(frame)

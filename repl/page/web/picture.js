@@ -4,6 +4,7 @@ import { chooseColumns } from './columns.js'
 import { $, set } from './dom.js'
 import { drawLegends } from './figure.js'
 import { moveFocusWithin } from './focus.js'
+import { followedKey } from './follow.js'
 import { hides, markedIndexes } from './frame.js'
 import { chooseGrid } from './grid.js'
 import { drawBands, drawHead, drawLane } from './lanes.js'
@@ -31,6 +32,7 @@ import { allowSlices } from './slice.js'
  * @property {boolean} isPast
  */
 
+const mostForKey = 200 // the width of the column of a followed key
 const welcomeLinger = 2200 // ms for which the first screen keeps a heartbeat, so that its name can be read
 
 /** @type {SVGSVGElement} */ const svg = $('#picture')
@@ -64,6 +66,21 @@ function layoutFor({ members, arranged, quoted_logs: quoted }, fields) {
 }
 
 /**
+ * A followed key always has its column, and the logs get the rest.
+ * @param {Moment} frame
+ * @param {import('./layout.js').Layout} layout
+ */
+function columnsFor(frame, layout) {
+  const marked = markedIndexes(frame)
+  if (followedKey()) {
+    const logRight = layout.logRight - Math.min(mostForKey, 0.45 * (layout.logRight - layout.logLeft))
+    return { ...chooseColumns(frame, { ...layout, logRight }, marked, false), dataX: logRight + 15 }
+  }
+  const choose = frame.arranged && !frame.busy ? chooseGrid : chooseColumns
+  return choose(frame, layout, marked, !layout.phone && !hides(frame, 'data'))
+}
+
+/**
  * Draws all but the messages.
  * @param {Moment} frame
  * @param {number} time
@@ -79,8 +96,7 @@ export function drawPicture(frame, time, options) {
     render(still, drawQuotedLogs(frame.quoted_logs, layout))
     return
   }
-  const choose = frame.arranged && !frame.busy ? chooseGrid : chooseColumns
-  const columns = choose(frame, layout, markedIndexes(frame), !layout.phone && !hides(frame, 'data'))
+  const columns = columnsFor(frame, layout)
   const now = (stage = {
     ...options,
     frame,

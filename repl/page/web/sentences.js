@@ -1,7 +1,7 @@
 // The two sentences above the picture. They are made from the frame that is shown, so they agree with the picture.
 import { openingOf, whileLeaderless } from './arranged.js'
 import { nextOf } from './controls.js'
-import { hides, holds, isRunning, leaderOf, linkOf, sidesOf } from './frame.js'
+import { hides, holds, isRunning, leaderOf, linkOf, lostMajority, sidesOf } from './frame.js'
 import { delay } from './playback.js'
 import { beginsAlike, count, listed, spelled, visible, wordsOf } from './words.js'
 import { lastStage, writeOf } from './write.js'
@@ -139,6 +139,17 @@ function isOnlyHeldUp(frame, leader) {
 }
 
 /**
+ * Says what a cluster without a majority is waiting for.
+ * @param {Frame} frame
+ */
+function untilMajority(frame) {
+  const lost = lostMajority(frame)
+  if (lost.length) return `${listed(lost)} will never vote again, and the others are too few for an election.`
+  if (!frame.members.some(isRunning)) return 'Nothing can be written until a majority of the nodes runs.'
+  return `Nothing can be written until ${frame.quorum.needed} can.`
+}
+
+/**
  * Returns the headline and the remark below it.
  * @param {Moment} frame
  * @param {Context} context
@@ -159,10 +170,11 @@ export function sentencesOf(frame, context) {
       'Raft allows one leader in a term. That holds only if each node remembers its vote.',
     ]
   }
+  if (!reachable && !frame.members.some(isRunning)) return ['No node answers.', frame.trouble || untilMajority(frame)]
   if (voters > 0 && reachable < needed && !isOnlyHeldUp(frame, leader)) {
     return [
       `No majority: ${reachable} of ${voters} voters can be reached.`,
-      frame.trouble || `Nothing can be written until ${needed} can.`,
+      frame.trouble || untilMajority(frame),
     ]
   }
   if (frame.hidden_leader) return [`${frame.hidden_leader} leads.`, frame.trouble]

@@ -44,6 +44,13 @@ export const textOf = (bytes, hasLines = false) => escaped(
   character => hasLines && '\n\t'.includes(character) ? character : inHex(bytesOf(character)),
 )
 
+/**
+ * Splits a text into what a person takes for characters, so that no cut takes an emoji apart.
+ * @param {string} text
+ * @returns {string[]}
+ */
+export const charactersOf = text => text.match(/\p{RI}{2}|.(?:[\p{M}\p{EMod}\u{e0020}-\u{e007f}]|\u200d.)*/gsu) ?? []
+
 const mostIndented = 20 // levels
 
 /**

@@ -59,7 +59,7 @@ export {}
 
 /**
  * @typedef {object} OwnValue See page.ownValue.
- * @property {string} value
+ * @property {string} [value]
  * @property {boolean} exists
  * @property {boolean} old
  */

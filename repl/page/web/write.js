@@ -69,7 +69,7 @@ export function writeOf(frame) {
   if (!isOfLeader && !isSentAgain && (index > 0 || request.state !== 'waiting')) return undefined
 
   const has = (/** @type {Member} */ m) => index > 0 && entryAt(m, index)?.term === term
-  const others = members.filter(m => m !== leader && isRunning(m))
+  const others = members.filter(m => m !== leader && isRunning(m) && !m.outside)
   const copies = members.filter(m => m.voter && has(m)).length
   const lacking = others.filter(m => !has(m))
   const unaware = others.filter(m => m.applied < index)

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { general, ofLoad, ofMember } from '../web/commands.js'
+import { general, ofLoad, ofMember, ofNewNode } from '../web/commands.js'
 import { exitsOf, followedWrite, hasMeters, isAtRest, isWelcome, motionOf, nextOf, onwardOf } from '../web/controls.js'
 import { frame, leader, links, log, member, message, request, slowFrame } from './frames.js'
 
 const three = [leader('n1'), member('n2'), member('n3')]
+const withThird = fields => frame([leader('n1'), member('n2'), member('n3', fields)])
 const paused = { slow_motion: { pace_ms: 0, timeout: '' } }
 const append = to => message('n1', to, { id: to === 'n2' ? 1 : 2, entries: 1 })
 const reply = message('n2', 'n1', { id: 3, response: true, next: true })
@@ -160,7 +161,6 @@ const commandOf = (shown, name, words) =>
   ofMember(shown, shown.members.find(m => m.name === name)).find(offer => offer.words === words).command
 
 test('leadership is offered only to a voter that the leader reaches', () => {
-  const withThird = fields => frame([leader('n1'), member('n2'), member('n3', fields)])
   assert.equal(commandOf(withThird({}), 'n3', 'Make it lead'), 'transfer n3')
   assert.equal(commandOf(withThird({ reachable: false }), 'n3', 'Make it lead'), '')
   assert.equal(commandOf(withThird({ voter: false }), 'n3', 'Make it lead'), '')
@@ -191,4 +191,56 @@ test('a follower can run for leader only if no heartbeat reaches it', () => {
   assert.ok(canRun(frame(three, { links: links(three, { held: true }) })))
   assert.ok(canRun(slowFrame(three, { links: links(three, { held: true, cut: true }) })))
   assert.ok(canRun(slowFrame([member('n1', { state: 'killed' }), ...three.slice(1)])))
+})
+
+const outside = { outside: true, voter: false, role: 'waiting' }
+const wiped = name => member(name, { state: 'wiped' })
+const killed = (name, fields) => member(name, { state: 'killed', ...fields })
+const twoAndDown = fields => frame([leader('n1'), member('n2'), killed('n3', fields)])
+
+// Each row has the commands of n3's buttons. One that asks first ends with a question mark.
+for (const [name, shown, want] of [
+  ['killed', twoAndDown(), ['start n3', 'remove n3']],
+  ['failed, with a repaired disk', withThird({ state: 'failed' }), ['start n3', 'remove n3']],
+  ['wiped', withThird({ state: 'wiped' }), ['remove n3 -y; add n3?', 'remove n3']],
+  ['diverged', withThird({ state: 'diverged' }), ['wipe n3 -y; remove n3 -y; add n3?', 'remove n3']],
+  ['removed', withThird({ state: 'removed', ...outside }), ['wipe n3 -y; add n3?']],
+  ['removed while it was down', twoAndDown(outside), ['wipe n3 -y; add n3?']],
+  ['removed, with a broken disk', twoAndDown({ ...outside, fault: 'full disk' }), ['heal n3; wipe n3 -y; add n3?']],
+  ['killed, without a majority', frame([member('n1'), killed('n2'), killed('n3')]), ['start n3', '']],
+]) {
+  test(`the buttons of a node: ${name}`, () => {
+    assert.deepEqual(ofMember(shown, shown.members[2]).map(o => o.command + (o.question ? '?' : '')), want)
+  })
+}
+
+test('a removal is offered only if it leaves a majority', () => {
+  assert.equal(commandOf(frame(three), 'n1', 'Remove'), 'remove n1')
+  assert.equal(commandOf(twoAndDown(), 'n2', 'Remove'), '')
+  assert.equal(commandOf(frame([leader('n1')]), 'n1', 'Remove'), '')
+})
+
+for (const [name, shown, want] of [
+  ['a node has failed', withThird({ state: 'failed', fault: 'broken disk' }), 'Repair: heal; start n3'],
+  ['its disk is repaired', withThird({ state: 'failed' }), 'Start n3: start n3'],
+  ['a node is wiped', withThird({ state: 'wiped' }), 'Replace n3: remove n3 -y; add n3'],
+  ['an add was canceled', frame(three.slice(0, 2)), 'Add n3: add n3'],
+  ['a killed node was removed', twoAndDown(outside), 'Repair: heal'],
+  ['the majority is wiped', frame([member('n1'), wiped('n2'), wiped('n3')]), 'What now?: health'],
+  [
+    'a node that is down may know other voters',
+    frame([member('n1'), wiped('n2'), wiped('n3'), killed('n4', { voter: false })]),
+    'Start n4: start n4',
+  ],
+]) {
+  test(`the way on: ${name}`, () => {
+    const { words, command } = general(shown).at(-1)
+    assert.equal(`${words}: ${command}`, want)
+  })
+}
+
+test('a new node gets the first free name', () => {
+  assert.equal(ofNewNode(frame(three)).command, 'add n4')
+  assert.equal(ofNewNode(frame([leader('n1'), member('n3')])).command, 'add n2')
+  assert.equal(ofNewNode(frame(three.slice(1))).command, '', 'without a leader')
 })

@@ -138,3 +138,11 @@ for (const [shown, want, context] of [
 ]) {
   test(String(want), () => assert.match(said(shown, context), want))
 }
+
+test('no election is promised to nodes that cannot hold one', () => {
+  const all = (fields, first = fields) => [member('n1', first), member('n2', fields), member('n3', fields)]
+  const nobody = 'No node answers. / Nothing can be written until a majority of the nodes runs.'
+  assert.equal(said(frame(all({ state: 'killed' }))), nobody)
+  assert.equal(said(frame(all({ state: 'killed', voter: false }))), nobody, 'after a reload the voters are not known')
+  assert.match(said(frame(all({ state: 'wiped' }, {}))), /n2 and n3 will never vote again/)
+})

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"kv/repl/command"
 	"kv/repl/session"
 
 	"kv/repl/condition"
@@ -36,14 +35,6 @@ type newsdesk struct {
 	lines  int        // counts each beginning and each end of a line, so it is odd while one is running
 	hush   *news.Hush // that the last line asks for; nil for none
 	missed bool       // a long line has run since the teller got its last condition
-}
-
-var _ session.Observer = (*newsdesk)(nil)
-
-func newsdeskOf(s *script.Session) *newsdesk {
-	d := command.Of[newsdesk](s.Env.State)
-	d.session = s
-	return d
 }
 
 // running notes that a line is running, until ended is called.

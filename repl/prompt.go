@@ -44,7 +44,9 @@ type prompt struct {
 }
 
 func newPrompt(s *script.Session, d display) *prompt {
-	return &prompt{session: s, display: d, news: newsdeskOf(s), wake: make(chan struct{}, 1)}
+	news := &newsdesk{session: s}
+	s.Observers = append(s.Observers, news)
+	return &prompt{session: s, display: d, news: news, wake: make(chan struct{}, 1)}
 }
 
 // start shows the prompt, and keeps it up to date until close. It returns the condition of the cluster.

@@ -22,6 +22,7 @@ import (
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/session"
 )
 
 // Commands are the commands of the shell, except those of package script.
@@ -69,7 +70,7 @@ func New(cfg Config) *script.Session {
 	}
 	s := script.New(env, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
 	s.Check = checkOnEtcd
-	command.Of[outageLimit](env.State)
+	s.Observers = []session.Observer{session.ObserverFunc(limitOutage)}
 	return s
 }
 

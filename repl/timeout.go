@@ -11,15 +11,12 @@ import (
 	"kv/repl/session"
 )
 
-// outageLimit ends a command about the cluster at its -timeout if no majority is reachable. The timeout of the client
-// bounds only one request, but such a command may send several, and some requests have more time.
-type outageLimit struct{}
-
 // ownTimeKey marks the context of `expect … within`, whose commands keep their time.
 type ownTimeKey struct{}
 
-// Observe implements session.Observer.
-func (*outageLimit) Observe(ctx context.Context, c *session.Command) context.Context {
+// limitOutage ends a command about the cluster at its -timeout if no majority is reachable. The timeout of the client
+// bounds only one request, but such a command may send several, and some requests have more time.
+func limitOutage(ctx context.Context, c *session.Command) context.Context {
 	if !c.Runs() || c.Env.Client == nil || ctx.Value(ownTimeKey{}) != nil {
 		return ctx
 	}

@@ -13,6 +13,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/session"
 )
 
 // options are the flags that all commands of the shell take, alone and in `kv repl`.
@@ -45,16 +46,39 @@ type connection struct {
 	inFile  bool           // the next command is a line of the file of `kv source`
 	isUsed  bool           // a command has needed the cluster
 	isNamed bool           // a person has been told which cluster it is
-	last    *lastFormat
+	last    lastCommand
+	single  singleAddress
 }
 
-// lastFormat is the -o of a session's last command; "" if it had none.
-type lastFormat struct{ print.Format }
+// lastCommand is how the last command of a session has ended. One that the person did not confirm does not count.
+type lastCommand struct {
+	format print.Format // of its -o, "" if it had none
+	err    error
+}
 
-// Ran implements command.Observer.
-func (l *lastFormat) Ran(r command.Ran) {
-	if r.Parsed != nil {
-		l.Format = print.Format(r.Parsed.Flags["o"])
+// Observe implements session.Observer.
+func (l *lastCommand) Observe(ctx context.Context, c *session.Command) context.Context {
+	c.OnEnd(func(r session.Result) {
+		if c.Asked || r.Declined {
+			return
+		}
+		l.err = r.Err
+		if c.Parsed != nil {
+			l.format = print.Format(c.Parsed.Flags["o"])
+		}
+	})
+	return ctx
+}
+
+// attach gives a session's commands the flags of the connection, except those for which hasOwnFlags is true.
+func (c *connection) attach(s *script.Session, hasOwnFlags func(name string) bool) {
+	c.session = s
+	s.Observers = append(s.Observers, &c.last, session.ObserverFunc(c.restoreTarget))
+	s.Global = func(f *flag.FlagSet) func(*command.Env) error {
+		if hasOwnFlags(f.Name()) { // a program in the file of `kv source`
+			return nil
+		}
+		return c.flags(f)
 	}
 }
 
@@ -65,7 +89,7 @@ func (c *connection) updateCredentials(ctx context.Context) {
 		return
 	}
 	c.session.Close() // what the commands have left running may still need the client
-	c.cluster.RenewAgain(ctx, c.client, cmp.Or(c.last.Format, c.session.Err.Format))
+	c.cluster.RenewAgain(ctx, c.client, cmp.Or(c.last.format, c.session.Err.Format))
 	c.client.Close()
 }
 
@@ -97,20 +121,21 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 		env.Client = c.client
 		c.isUsed = c.isUsed || !c.worksAlone(f)
 		if !command.Given(f, "o") && c.session.Err.Format != print.JSON && c.session.Err.Format != print.JSONLines {
-			command.Of[singleAddress](env.State).client = c.client
+			c.single.client = c.client
 		}
 		c.announce(f)
 		return nil
 	}
 }
 
-// Follow implements command.Follower. The flags of a line in a file end with that line.
-func (c *connection) Follow(
-	ctx context.Context, _ *command.Env, _ string, _ *command.Parsed,
-) (context.Context, func(error)) {
-	outer := c.outer
-	c.outer = c.target // for a program of kv in the file, which has none of these flags
-	return ctx, func(error) { c.target, c.outer = outer, outer }
+// restoreTarget lets the flags of a line in a file end with that line.
+func (c *connection) restoreTarget(ctx context.Context, line *session.Command) context.Context {
+	if line.Runs() && !line.Asked {
+		outer := c.outer
+		c.outer = c.target // for a program of kv in the file, which has none of these flags
+		line.AfterEnd(func(session.Result) { c.target, c.outer = outer, outer })
+	}
+	return ctx
 }
 
 // commandOf returns the command that has these flags.
@@ -148,8 +173,8 @@ func (c *connection) dial(env *command.Env, waits bool) error {
 		return err
 	}
 	c.dialed, c.cluster, c.notice = c.target, cluster, cluster.Notice()
-	connection, single := connectionTo(cluster, c.client), command.Of[singleAddress](env.State)
-	connection.NoNode = func() string { return single.noNode(cluster) }
+	connection := connectionTo(cluster, c.client)
+	connection.NoNode = func() string { return c.single.noNode(cluster) }
 	c.session.Connect(connection)
 	if format := cluster.Format; format != "" {
 		c.session.Out.Format, c.session.Err.Format, env.Screen = format, format, format == print.Table

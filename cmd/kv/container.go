@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,8 +10,8 @@ import (
 
 	"kv/cmd/kv/internal/target"
 	"kv/node"
-	"kv/repl/command"
 	"kv/repl/script"
+	"kv/repl/session"
 )
 
 // This file warns of addresses on the loopback interface of a container, which a published port does not reach.
@@ -53,18 +54,19 @@ func (sf *shellFlags) warnInContainer(session *script.Session) {
 	case session.Env.Playground != nil:
 		fmt.Fprintln(sf.remarks(), "warning: "+onlyInside("the address of each node and of the page"))
 	default:
-		command.Of[pageWarning](session.Env.State).out = remarks{session.Err}
+		session.Observers = append(session.Observers, pageWarning{remarks{session.Err}})
 	}
 }
 
 // pageWarning warns after the command `web`.
 type pageWarning struct{ out remarks }
 
-var _ command.Observer = (*pageWarning)(nil)
-
-// Ran is called by the session; see command.Of.
-func (w *pageWarning) Ran(r command.Ran) {
-	if r.Err == nil && r.Parsed != nil && r.Parsed.Name == "web" {
-		fmt.Fprintln(w.out, "warning: "+onlyInside("the address of the page"))
-	}
+// Observe implements session.Observer.
+func (w pageWarning) Observe(ctx context.Context, c *session.Command) context.Context {
+	c.AfterEnd(func(r session.Result) {
+		if c.Runs() && !c.Asked && c.Parsed.Name == "web" && r.Err == nil {
+			fmt.Fprintln(w.out, "warning: "+onlyInside("the address of the page"))
+		}
+	})
+	return ctx
 }

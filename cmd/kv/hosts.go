@@ -121,9 +121,3 @@ func checkHosts(flags, args []string, hasLines bool) error {
 	}
 	return command.Misuse("%q is not an address (a host with that name needs its port); %s", word, instead)
 }
-
-// lastRun tells how the last command of a session has ended.
-type lastRun struct{ err error }
-
-// Ran implements command.Observer.
-func (l *lastRun) Ran(r command.Ran) { l.err = r.Err }

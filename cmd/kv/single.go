@@ -26,10 +26,9 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	if !c.RunsScript {
 		session.Env.Person = person
 	}
-	single := command.Of[singleAddress](session.Env.State)
-	single.forPerson = !c.RunsScript && s.typedAs() != ""
+	shared.single.forPerson = !c.RunsScript && s.typedAs() != ""
 	code, _ := session.Run(ctx, script.Quote(args))
-	if advice := single.advice(); advice != "" {
+	if advice := shared.single.advice(shared.last.err); advice != "" {
 		_ = session.Err.Line(print.Dim(advice)) // there is nowhere to report it
 	}
 	interrupted := ctx.Err() != nil && !c.EndsBySignal
@@ -83,18 +82,12 @@ func (c *connection) nameCluster(to remarks) {
 	}
 }
 
-// singleAddress notices that a command fails because the one member that it knows is down.
+// singleAddress advises a person whose command fails because the one member that it knows is down.
 type singleAddress struct {
-	client      *client.Client // nil if the errors are for a program
-	forPerson   bool           // a person has typed the command
-	unreachable bool
-	advised     bool // the error has said how to start a node
+	client    *client.Client // nil if the errors are for a program
+	forPerson bool           // a person has typed the command
+	advised   bool           // the error has said how to start a node
 }
-
-var _ command.Observer = (*singleAddress)(nil)
-
-// Ran is called by the session; see command.Of.
-func (a *singleAddress) Ran(r command.Ran) { a.unreachable = errors.Is(r.Err, client.ErrUnreachable) }
 
 // noNode is script.Connection.NoNode for a single command.
 func (a *singleAddress) noNode(cluster target.Cluster) string {
@@ -111,9 +104,9 @@ func (a *singleAddress) meantEtcdctl() bool {
 	return os.Getenv("ETCDCTL_ENDPOINTS") != "" && a.client.Addresses()[0] == "localhost:8080"
 }
 
-// advice returns how to reach the cluster, "" if that was not the problem.
-func (a *singleAddress) advice() string {
-	if !a.unreachable || a.advised || a.client == nil || len(a.client.Addresses()) != 1 {
+// advice returns how to reach the cluster, "" if that was not the cause of an error.
+func (a *singleAddress) advice(err error) string {
+	if !errors.Is(err, client.ErrUnreachable) || a.advised || a.client == nil || len(a.client.Addresses()) != 1 {
 		return ""
 	}
 	if a.meantEtcdctl() {

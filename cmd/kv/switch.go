@@ -40,11 +40,11 @@ type switcher struct {
 	session *script.Session // nil before attach
 	cluster target.Cluster
 	client  *client.Client
-	last    *lastFormat // nil before attach
+	last    lastCommand
 }
 
 func (s *switcher) attach(session *script.Session) {
-	s.session, s.last = session, command.Of[lastFormat](session.Env.State)
+	s.session = session
 	session.Connect(connectionTo(s.cluster, s.client))
 }
 

@@ -129,25 +129,17 @@ type State struct {
 	values []any // guarded by mu; in order of creation
 }
 
-// The hooks of a session. A value of a State may implement any of them, and should assert that it does.
+// A value of a State may implement any of these interfaces, and session.Observer. It should assert that it does.
 type (
 	// Closer is closed at the end of the session.
 	Closer interface{ Close() }
 	// Statuser has a Status that the prompt shows, "" for none.
 	Statuser interface{ Status() string }
-	// Observer is told of each command after it has run, except if the person did not confirm it.
-	Observer interface{ Ran(Ran) }
-	// Follower is told of each valid command before it runs in env, and Follow returns the context for it.
-	// ended is called once its answer or error is printed, with ErrDeclined if the person did not confirm it.
-	Follower interface {
-		Follow(ctx context.Context, env *Env, text string, parsed *Parsed) (_ context.Context, ended func(error))
-	}
 	// Expander lets a word stand for a command; see State.Expand.
 	Expander interface{ Expand(word string) string }
 )
 
-// Of returns the session's value of a type, which is its zero value at the first call. The session calls the methods
-// of the value that belong to the hooks.
+// Of returns the session's value of a type, which is its zero value at the first call.
 func Of[T any](s *State) *T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -182,39 +174,8 @@ func (s *State) Status() []string {
 	return all
 }
 
-// Ran is a command that was run.
-type Ran struct {
-	Text  string // as it was written
-	Err   error
-	Began time.Time
-	// Parsed is nil if Text is no valid command, only asks for its help, or is a line of an open transaction.
-	Parsed *Parsed
-}
-
-// Ran reports a command that was run to the values that ask for it.
-func (s *State) Ran(r Ran) {
-	for _, v := range All[Observer](s) {
-		v.Ran(r)
-	}
-}
-
-// ErrDeclined tells a Follower that the person did not confirm a command.
+// ErrDeclined is the error of a step that the person did not confirm.
 var ErrDeclined = errors.New("the command was not confirmed")
-
-// Follow reports a command that is about to run to the values that ask for it; see Follower.
-func (s *State) Follow(ctx context.Context, env *Env, text string, parsed *Parsed) (context.Context, func(error)) {
-	var all []func(error)
-	for _, v := range All[Follower](s) {
-		var ended func(error)
-		ctx, ended = v.Follow(ctx, env, text, parsed)
-		all = append(all, ended)
-	}
-	return ctx, func(err error) {
-		for _, ended := range all {
-			ended(err)
-		}
-	}
-}
 
 // Expand returns the command that a word stands for at the moment, "" for none. The session asks for a word that is
 // typed alone and is not the name of a command.

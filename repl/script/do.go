@@ -34,7 +34,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	})
 	if observed.Refused {
 		observed.Parsed = c.parsed
-		observed.Begin(ctx)
+		observed.Begin(ctx, s.Observers)
 	}
 	s.spoilBlock(err)
 	for _, note := range out.notes {
@@ -60,7 +60,7 @@ func (s *Session) attend(ctx context.Context, observed *session.Command, c *call
 	c.out.ctx = ctx
 	ctx = context.WithValue(ctx, outputKey{}, c.out)
 	observed.JSON = remarks.Format == print.JSON || remarks.Format == print.JSONLines
-	ctx = observed.Begin(ctx)
+	ctx = observed.Begin(ctx, s.Observers)
 
 	err := s.runPaged(ctx, env, c, func(p print.Printer, answer any) error {
 		p.Format = cmp.Or(c.format, p.Format)

@@ -14,23 +14,18 @@ import (
 // CountChanges returns a context for a line. add gets 1 when a command of the line begins that may change something, also one
 // that another command runs. It gets -1 if that command turns out to have changed nothing.
 func CountChanges(ctx context.Context, add func(difference int)) context.Context {
-	return WithObserver(ctx, counter(add))
-}
-
-type counter func(difference int)
-
-// Observe implements Observer.
-func (add counter) Observe(ctx context.Context, c *Command) context.Context {
-	if !c.Runs() || !MayChange(c.Parsed.Command, c.Parsed.Args) {
-		return ctx
-	}
-	add(1)
-	c.OnEnd(func(r Result) {
-		if r.Answer == command.Unchanged || (ctx.Err() == nil && isRefusal(c.Parsed.Command, r.Err)) {
-			add(-1)
+	return WithObserver(ctx, ObserverFunc(func(ctx context.Context, c *Command) context.Context {
+		if !c.Runs() || !MayChange(c.Parsed.Command, c.Parsed.Args) {
+			return ctx
 		}
-	})
-	return ctx
+		add(1)
+		c.OnEnd(func(r Result) {
+			if r.Answer == command.Unchanged || (ctx.Err() == nil && isRefusal(c.Parsed.Command, r.Err)) {
+				add(-1)
+			}
+		})
+		return ctx
+	}))
 }
 
 // MayChange reports whether a command can change the cluster, its faults or the lesson with some arguments.

@@ -14,12 +14,19 @@ import (
 // line, and so needs to know none of them: the page lists commands and draws their requests, a lesson judges them, slow
 // motion gives them more time, and the undo of a browser tab counts those that change something.
 
-// Observer is told of each command before it runs. It is a value of the session's command.State, or was put into the
-// context by With.
+// Observer is told of each command before it runs. One that observes the whole session stands in
+// script.Session.Observers. A feature that begins and ends, such as a lesson, is a value of the command.State, and is
+// told while it is there. WithObserver adds one for a single line.
 type Observer interface {
 	// Observe may ask c to be told more, and returns the context for the command.
 	Observe(ctx context.Context, c *Command) context.Context
 }
+
+// ObserverFunc is an Observer that is a function.
+type ObserverFunc func(ctx context.Context, c *Command) context.Context
+
+// Observe implements Observer.
+func (f ObserverFunc) Observe(ctx context.Context, c *Command) context.Context { return f(ctx, c) }
 
 // Command is a line that is about to run, or that cannot run.
 type Command struct {
@@ -77,9 +84,10 @@ func observersIn(ctx context.Context) []Observer {
 	return all
 }
 
-// Begin tells all observers of a command, and returns the context for it. The caller must call End.
-func (c *Command) Begin(ctx context.Context) context.Context {
-	for _, o := range slices.Concat(command.All[Observer](c.Env.State), observersIn(ctx), []Observer{exported{}}) {
+// Begin tells the session's observers and all others of a command, and returns the context for the command. The caller
+// must call End.
+func (c *Command) Begin(ctx context.Context, ofSession []Observer) context.Context {
+	for _, o := range slices.Concat(ofSession, command.All[Observer](c.Env.State), observersIn(ctx)) {
 		ctx = o.Observe(ctx, c)
 	}
 	return client.ObserveCalls(context.WithValue(ctx, jsonKey{}, c.JSON), c.request)

@@ -15,7 +15,6 @@ import (
 	"kv/repl/line"
 	"kv/repl/print"
 	"kv/repl/script"
-
 	"kv/repl/syntax"
 )
 

@@ -104,7 +104,7 @@ func TestTabAsksNoClusterThatIsDown(t *testing.T) {
 	})
 }
 
-// With a slow cluster, the Tab key gives up after 100 ms. Only CompleteWait changes that, and no deadline does.
+// With a slow cluster, the Tab key gives up after 100 ms. Only TabWait changes that, and no deadline does.
 func TestCompletionOfASlowCluster(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -116,13 +116,13 @@ func TestCompletionOfASlowCluster(t *testing.T) {
 		s := script.New(new(command.Env), command.Table{{Commands: []*command.Command{probe}}}, nil, nil)
 		s.Single = true
 		for wait, want := range map[time.Duration]time.Duration{0: 100 * time.Millisecond, time.Second: time.Second} {
-			s.CompleteWait = wait
+			s.Env.TabWait = wait
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			began := time.Now()
 			s.Complete(ctx, []string{"probe"}, "")
 			cancel()
 			if took := time.Since(began); took != want {
-				t.Errorf("with CompleteWait %s, the completion took %s, want %s", wait, took, want)
+				t.Errorf("with TabWait %s, the completion took %s, want %s", wait, took, want)
 			}
 		}
 	})

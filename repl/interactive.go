@@ -16,13 +16,12 @@ import (
 	"kv/client"
 	"kv/repl/advice"
 	"kv/repl/command"
-	"kv/repl/session"
-
 	"kv/repl/condition"
 	"kv/repl/line"
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/session"
 	"kv/repl/syntax"
 )
 

@@ -5,13 +5,12 @@ import (
 	"sync"
 	"time"
 
-	"kv/repl/session"
-
 	"kv/repl/condition"
 	"kv/repl/lessons"
 	"kv/repl/news"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/session"
 )
 
 const (

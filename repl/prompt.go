@@ -5,11 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"kv/repl/session"
-
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/session"
 )
 
 const (

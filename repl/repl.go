@@ -58,9 +58,6 @@ type Config struct {
 // playground stay open.
 func New(cfg Config) *script.Session {
 	table := Commands
-	if cfg.Playground == nil {
-		table = withoutPlayground(table)
-	}
 	if len(cfg.Programs.Commands) > 0 {
 		table = slices.Insert(slices.Clone(table), 0, cfg.Programs)
 	}
@@ -69,7 +66,6 @@ func New(cfg Config) *script.Session {
 		env.Remote = page.Remote(link)
 	}
 	s := script.New(env, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
-	s.Check = checkOnEtcd
 	s.Observers = []session.Observer{session.ObserverFunc(limitOutage)}
 	return s
 }

@@ -21,14 +21,11 @@ func TestSlipsShowTheWayOn(t *testing.T) {
 			return false
 		}
 		for _, c := range []struct{ line, want string }{
-			{"show leader", "write `leader`"},
-			{"Who is the leader?", "write `leader`"},
-			{"show log n1", "write `log n1`"},
-			{"cluster status -all", "write `status -all`"},
+			{"show leader", "such as `leader`"},
 			{"cluster nodes", "write `members`"},
-			{"show users", "write `user list`"},
-			{"leases", "write `lease list`"},
-			{"show color", "write `get color`"},
+			{"leases", "did you mean lease?"},
+			{"show color", "write `get KEY`"},
+			{"tansfr n2", "did you mean transfer?"},
 			{"join n4", "write `add n4`"},
 			{"join n1", "n1 is a member already"},
 			{"start n4", "write `add n4`"},
@@ -37,7 +34,7 @@ func TestSlipsShowTheWayOn(t *testing.T) {
 			{"stop watch", "Ctrl-C"},
 			{"chaos stop", "Ctrl-C"},
 			{"put stop 1; watch stop -from-rev 1 -count 1", "To end a watch, press Ctrl-C"},
-			{"remove node n1", "write `remove n1`"},
+			{"remove node n1", "write `remove NAME`"},
 			{"remove n1", "it is the only voter"},
 			{"add; add; kill n3; remove n2", "only 1 of 2 voters would be reachable"},
 		} {

@@ -17,7 +17,6 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
-	"kv/repl/command"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -57,7 +56,7 @@ func shell() int {
 	defer s.Close()
 	ctx := context.Background()
 	if os.Getenv(shellPatientTab) != "" {
-		ctx = command.WithTabWait(ctx, time.Minute)
+		s.Env.TabWait = time.Minute
 	}
 	if err := Interactive(ctx, s, os.Stdin, os.Stdout, os.Getenv(shellHistory), "Welcome."); err != nil {
 		fmt.Println(err)

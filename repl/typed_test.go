@@ -2,6 +2,7 @@ package repl
 
 import (
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -150,7 +151,7 @@ func TestSetSaysSo(t *testing.T) {
 	transcript.PersonIn(s.Env).Hears = func(string) {}
 	s.Play(t.Context(), strings.NewReader("set a 1"), "sourced.kv", nil)
 	s.Run(t.Context(), "set b = echo 2; set color dark blue; echo $color")
-	if want := "This sets the variable $color of the shell, not a key. To store a key, write\n  put color 'dark blue'\ndark blue\n"; said.String() != want {
+	if want := "This sets the variable $color of the shell, not a key. To store a key, write `put KEY VALUE`.\ndark blue\n"; said.String() != want {
 		t.Errorf("got %q, want %q", &said, want)
 	}
 }
@@ -180,7 +181,10 @@ func TestHintsNameCommands(t *testing.T) {
 					_, _, err = c.Parse(words[n:], nil)
 				}
 				if err != nil || c.Hidden {
-					t.Errorf("%s: %s does not work, or is hidden: %v", typed, line, err)
+					t.Fatalf("%s: %s does not work, or is hidden: %v", typed, line, err)
+				}
+				if c.Writes && !regexp.MustCompile(`[A-Z]{2}`).MatchString(line) {
+					t.Errorf("%s: %s has no placeholder, so a paste may change another cluster", typed, line)
 				}
 			}
 		}
@@ -195,14 +199,6 @@ func TestAdviceKeepsAllWords(t *testing.T) {
 		"lock x -run ./deploy.sh prod -ttl 30s": "  lock x -run './deploy.sh prod' -ttl 30s\n",
 		"lock x -run ./deploy.sh -v > log":      "  lock x -run './deploy.sh -v' > log\n",
 		"watch app/ -run systemctl reload app":  "  watch app/ -run 'systemctl reload app'\n",
-		"lock x ./deploy.sh":                    "`lock x -run ./deploy.sh`",
-		"lock -- x ./deploy.sh -v prod":         "`lock x -run './deploy.sh -v prod'`",
-		"diff a b":                              "`compare a b`",
-		"diff a/ b/ -prefix":                    "`compare a/ b/ -prefix`",
-		"lock x -ttl 77s ./deploy.sh":           "`lock x -run ./deploy.sh -ttl 77s`",
-		"set key a; rm $key":                    "`delete a`",
-		"setnx -- k -x":                         "`put k -if-absent -- -x`",
-		"grep blue":                             "`find -value blue`",
 	} {
 		var said strings.Builder
 		s := New(Config{Out: &said, Err: &said})

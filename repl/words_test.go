@@ -192,12 +192,13 @@ func TestFlagsOfOtherCommands(t *testing.T) {
 	t.Parallel()
 	withTypist(t, 1, true, func(p *typist) {
 		for line, want := range map[string]string{
-			"watch -limit 3":             "use -count N",
-			"copy a b -y":                "use -force",
+			"watch -limit 3":             "here you can use -at, -count,",
+			"copy a b -y":                "-force",
 			"remove n1 -force":           "use -y",
-			"history a -n 3":             "use -limit N (show at most N, or all if 0)",
+			"history a -n 3":             "here you can use -limit",
 			"members --json":             "write -o json",
-			"status -at n1":              "write MEMBER as an argument",
+			"status -at n1":              "status [MEMBER]",
+			"put a 1 -rev 3":             "did you mean -if-rev?",
 			"delete a -dry-run":          "here you can use -at, -if-rev",
 			"get a -ttl 5":               "here you can use -all",
 			"leader -stale":              "leader has no flags",

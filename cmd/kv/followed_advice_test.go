@@ -32,7 +32,9 @@ type mistake struct {
 	out   string // a part of what the advised lines print
 	code  int    // of the last advised line
 	lines int    // how many lines are advised; 0 stands for one, and none for none
-	more  string // flags that the test adds to the advised line, so that it needs no fixed port
+	more  string // flags that the test adds to the advised line
+	// words replace those of typedFor in the advised lines.
+	words map[string]string
 	// endless: the first advised line runs until it is killed.
 	endless bool
 	// inProcess: the mistake needs neither sh nor a file, so the test saves a process.
@@ -46,65 +48,60 @@ const odd = `it's {"x": $5}; \ #`
 
 // hintRows has a row for each hint. Its typed line is that of the hint, with the words of typedFor and -addr $B.
 var hintRows = map[string]mistake{
-	"set":                        {typed: "SET", keys: "k=" + odd},
-	"set KEY VALUE":              {keys: "k=" + odd},
-	"set KEY VALUE ex TIME":      {keys: "k=" + odd + "+"},
-	"set KEY VALUE nx":           {code: 1, out: "exists"},
-	"set KEY VALUE ex TIME nx":   {typed: "SET n 1 EX 100 NX", keys: "n=1+"},
-	"set KEY VALUE nx ex TIME":   {typed: "SET k 1 NX EX 100", code: 1, out: "exists"},
-	"setex KEY TIME VALUE":       {keys: "k=" + odd + "+"},
-	"setnx KEY VALUE":            {typed: "setnx n ''", keys: "n="},
-	"getset KEY VALUE":           {typed: "getset k 1 -o json", keys: "k=1", out: "of-B"},
-	"getdel KEY":                 {typed: "getdel k -o json", keys: "-k", out: "of-B"},
-	"mset KEY VALUE KEYB VALUEB": {keys: "k=" + odd + ",m=2"},
-	"mget KEY OTHER":             {out: "of-B"},
-	"get KEY OTHER":              {lines: 2, out: "of-B"},
-	"delete KEY OTHER":           {lines: 2, keys: "-k,-dir/x"},
-	"rm KEY":                     {keys: "-k"},
-	"unlink KEY":                 {keys: "-k"},
-	"cat KEY":                    {out: "of-B"},
-	"show KEY":                   {out: "of-B"},
-	"read KEY":                   {out: "of-B"},
-	"write KEY VALUE":            {keys: "k=" + odd},
-	"create KEY VALUE":           {typed: "create n 1", keys: "n=1"},
-	"update KEY VALUE":           {keys: "k=" + odd},
-	"exists KEY":                 {out: "of-B"},
-	"type KEY":                   {out: "of-B"},
-	"scan CURSOR":                {out: "of-B"},
-	"dbsize":                     {out: "2"},
-	"count":                      {out: "2"},
-	"flushall":                   {keys: "-k,-dir/x"},
-	"flushdb":                    {keys: "-k,-dir/x"},
-	"ttl KEY":                    {lines: 2, out: "of-B"},
-	"pttl KEY":                   {lines: 2, out: "of-B"},
-	"expire KEY TIME":            {keys: "k=of-B+"},
-	"persist KEY":                {},
-	"incr KEY":                   {code: 1, out: "revision 1 was expected"},
-	"decr KEY":                   {code: 1, out: "revision 1 was expected"},
-	"hset KEY FIELD VALUE":       {keys: "k/x=" + odd},
-	"hget KEY FIELD":             {typed: "hget dir x", out: "of-B"},
-	"hgetall KEY":                {typed: "hgetall dir", out: "of-B"},
-	"lpush":                      {typed: "lpush dir 1", out: "of-B"},
-	"rpush":                      {typed: "rpush dir 1", out: "of-B"},
-	"sadd":                       {typed: "sadd dir 1", out: "of-B"},
-	"multi":                      {keys: "a=1,b=2"},
-	"begin":                      {keys: "a=1,b=2"},
-	"monitor":                    {typed: "monitor -from-rev $REV", endless: true, out: "of-B"},
-	"subscribe PREFIX":           {typed: "subscribe dir/ -from-rev $REV", endless: true, out: "of-B"},
-	"publish KEY VALUE":          {typed: "publish k 1", lines: 2, keys: "k=1"},
-	"save":                       {out: "2"},
-	"bgsave":                     {out: "2"},
-	"snapshot save FILE":         {out: "2"},
-	"snapshot restore FILE":      {typed: "snapshot restore old.backup", keys: "k=saved,-dir/x"},
-	"snapshot status FILE":       {typed: "snapshot status old.backup"},
-	"snapshot inspect FILE":      {typed: "snapshot inspect old.backup"},
-	"compaction REV":             {typed: "compaction $REV"},
-	"lease timetolive ID":        {lines: 2, code: 3, out: "lease"},
-	"lock KEY PROGRAM…":          {typed: `lock job printf %s "$ODD"`, out: odd},
-	"diff FROM TO":               {typed: "diff k dir/x"},
-	"cmp FROM TO":                {typed: "cmp k dir/x"},
-	"grep TEXT":                  {lines: 2, out: "dir/x"},
-	"search TEXT":                {lines: 2, out: "dir/x"},
+	"set":                   {typed: "SET k 1 EX 100", keys: "k=v"},
+	"setex KEY TIME VALUE":  {keys: "k=v+"},
+	"setnx KEY VALUE":       {code: 1, out: "exists"},
+	"getset KEY VALUE":      {typed: "getset k 1 -o json", keys: "k=v", out: "of-B"},
+	"getdel KEY":            {typed: "getdel k -o json", keys: "-k", out: "of-B"},
+	"mset KEY VALUE":        {keys: "k=v,dir/x=v"},
+	"mget KEY OTHER":        {out: "of-B"},
+	"get KEY OTHER":         {lines: 2, out: "of-B"},
+	"delete KEY OTHER":      {lines: 2, keys: "-k,-dir/x"},
+	"rm KEY":                {keys: "-k"},
+	"unlink KEY":            {keys: "-k"},
+	"cat KEY":               {out: "of-B"},
+	"show KEY":              {lines: 2, out: "of-B"},
+	"read KEY":              {out: "of-B"},
+	"write KEY VALUE":       {keys: "k=v"},
+	"create KEY VALUE":      {code: 1, out: "exists"},
+	"update KEY VALUE":      {keys: "k=v"},
+	"exists KEY":            {out: "of-B"},
+	"type KEY":              {out: "of-B"},
+	"scan CURSOR":           {out: "of-B"},
+	"dbsize":                {out: "2"},
+	"count":                 {out: "2"},
+	"flushall":              {keys: "-dir/x"},
+	"flushdb":               {keys: "-dir/x"},
+	"ttl KEY":               {lines: 2, out: "of-B"},
+	"pttl KEY":              {lines: 2, out: "of-B"},
+	"expire KEY TIME":       {keys: "k=of-B+"},
+	"persist KEY":           {},
+	"incr KEY":              {code: 1, out: "revision 1 was expected"},
+	"decr KEY":              {code: 1, out: "revision 1 was expected"},
+	"hset KEY FIELD VALUE":  {keys: "k/x=v"},
+	"hget KEY FIELD":        {code: 3, out: "not found"},
+	"hgetall KEY":           {},
+	"lpush":                 {typed: "lpush dir 1", out: "of-B"},
+	"rpush":                 {typed: "rpush dir 1", out: "of-B"},
+	"sadd":                  {typed: "sadd dir 1", out: "of-B"},
+	"multi":                 {keys: "k=v"},
+	"begin":                 {keys: "k=v"},
+	"monitor":               {more: " -from-rev $REV", endless: true, out: "of-B"},
+	"subscribe PREFIX":      {more: " -from-rev $REV", endless: true, out: "of-B"},
+	"publish KEY VALUE":     {lines: 2, keys: "k=v"},
+	"save":                  {out: "2"},
+	"bgsave":                {out: "2"},
+	"snapshot save FILE":    {out: "2"},
+	"snapshot restore FILE": {words: map[string]string{"FILE": "old.backup"}, keys: "k=saved,-dir/x"},
+	"snapshot status FILE":  {words: map[string]string{"FILE": "old.backup"}},
+	"snapshot inspect FILE": {words: map[string]string{"FILE": "old.backup"}},
+	"compaction REV":        {words: map[string]string{"REV": "$REV"}},
+	"lease timetolive ID":   {lines: 2, code: 3, out: "lease"},
+	"lock KEY PROGRAM":      {out: "locked"},
+	"diff FROM TO":          {},
+	"cmp FROM TO":           {},
+	"grep TEXT":             {lines: 2, out: "dir/x"},
+	"search TEXT":           {lines: 2, out: "dir/x"},
 
 	"info":                     {out: "n1"},
 	"role":                     {lines: 3, out: "n1", code: 1},
@@ -141,8 +138,8 @@ var hintRows = map[string]mistake{
 	"server":            {endless: true, out: "n1"},
 	"serve":             {endless: true, out: "n1"},
 	"agent":             {typed: "kv agent -dev", lines: 2, endless: true, out: "n1"},
-	"node bootstrap":    {typed: "kv node bootstrap -node-id own", endless: true, out: "own"},
-	"node join ADDRESS": {typed: "kv node join 127.0.0.1:1 -node-id own", endless: true, out: "127.0.0.1:1"},
+	"node bootstrap":    {typed: "kv node bootstrap", endless: true, out: "n1"},
+	"node join ADDRESS": {typed: "kv node join 127.0.0.1:1", endless: true, out: "127.0.0.1:1"},
 
 	"unwatch": {lines: none}, "unlock": {lines: none}, "commit": {lines: none}, "auth": {lines: none},
 }
@@ -157,55 +154,38 @@ var promptHints = []string{
 // otherRows are the mistakes whose advice is not that of a hint alone.
 var otherRows = []mistake{
 	// Each way to name the cluster.
-	{typed: "kv -addr $B flushall", keys: "-k,-dir/x"},
+	{typed: "kv -addr $B flushall", keys: "-dir/x"},
 	{typed: "kv --endpoints=http://$B rm k", keys: "-k"},
 	{typed: "kv rm -http-addr $B k", keys: "-k"},
 	{typed: "kv member --endpoints $B list", out: "n1"},
 	{typed: "kv rm k -context b", keys: "-k"},
 	{typed: "kv -addr $B expect rm k", keys: "-k"},
-	{typed: "kv show leader -addr $B", out: "n1"},
+	{typed: "kv show leader -addr $B", lines: 2, out: "n1"},
 	{typed: "kv remove k -addr $B", keys: "-k"},
 	{typed: "kv -context=b remove dir/", keys: "-dir/x"},
 	{typed: "kv delete dir/ -prefix -addr $B", lines: 2},
 	{typed: "kv restore old.backup -addr $B", lines: 2},
 	// Flags and values.
-	{typed: "kv rm dir/ -prefix -addr $B", keys: "-dir/x"},
-	{typed: "kv -addr $B setex -- -k 100 -prev", keys: "-k=-prev+"},
-	{typed: "kv mset -addr $B -- j -x m --", keys: "j=-x,m=--"},
-	{typed: `kv mset j '{"x":1}' m '$5' -addr $B`, keys: `j={"x":1},m=$5`},
-	{typed: "kv lock job -ttl 77s -wait 1 kv lease list -addr $B", out: "1m17s"},
-	{typed: "kv -addr $B lock job echo -o file -v", out: "-o file -v"},
+	{typed: "kv -addr $B lock job echo hello", out: "locked"},
 	{typed: "kv lock job -run echo -n a -b -addr $B", out: "a -b"},
 	{typed: "kv -context b lock job -run echo --context a pods", out: "--context a pods"},
-	{typed: "kv lock job echo --user bob -o json db -addr $B", out: "--user bob -o json db"},
-	{typed: "kv -addr $B lock job echo --output=x.txt", out: "--output=x.txt"},
 	{typed: "kv -context b lock job -run echo db:5432", out: "db:5432"},
 	{typed: "kv -context b put k connect to db:5432", keys: "k=connect to db:5432"},
 	{typed: "kv -addr $B put k -- two words", keys: "k=two words"},
 	{typed: "kv put k two -addr $B words", keys: "k=two words"},
-	{typed: "kv set k v EX 100 -addr $B", keys: "k=v+"},
-	{typed: `kv -addr $B set n "$ODD" nx ex 100`, keys: "n=" + odd + "+"},
-	{typed: "kv -addr $B set k two words -ttl 100", keys: "k=two words+"},
-	{typed: "kv -addr $B set k -x", keys: "k=-x"},
-	{typed: "kv write k \"$(printf 'a\\001\\nb')\" -addr $B", keys: "k=a\x01\nb"},
+	{typed: "kv set k v EX 100 -addr $B", keys: "k=v"},
 	{typed: "kv txn put k 1 -addr $B", keys: "k=1"},
 	// Words that kv would have to drop.
-	{typed: "kv flushall $B", lines: none},
-	{typed: "kv flushall -host 127.0.0.1", lines: none},
 	{typed: "kv delete k $B", lines: none},
 	{typed: "kv delete user:1000 $B", lines: none},
 	{typed: "kv playground 1 a.kv", lines: none},
-	{typed: "kv rm k -context", lines: none},
-	{typed: "kv -o tab flushall", lines: none},
-	{typed: "kv -addr $B set k v PX 100", lines: none},
-	{typed: "kv -addr $B set k v EX soon", lines: none},
 	{typed: "kv $B gte k", lines: none},
 	// Programs.
 	{typed: "kv $B", out: "of-B"},
 	{typed: "kv $B a.kv", keys: "script=ran"},
 	{typed: "kv $B put k 1 -ttl 60s", keys: "k=1+"},
-	{typed: "kv $B set k two words", keys: "k=" + odd}, // with placeholders
-	{typed: "kv $B flushall", keys: "-k,-dir/x"},
+	{typed: "kv $B set k two words", keys: "k=v"},
+	{typed: "kv $B flushall", keys: "-dir/x"},
 	{typed: "kv a.kv -addr $B", keys: "script=ran"},
 	{typed: "kv a.kv $B", keys: "script=ran"},
 	{typed: "kv repl a.kv $B", keys: "script=ran"},
@@ -214,8 +194,8 @@ var otherRows = []mistake{
 	{typed: "kv repl $B arg.kv blue </dev/null", keys: "arg=blue"},
 	{typed: `kv repl $B put k "$ODD" </dev/null`, keys: "k=" + odd},
 	{typed: "kv repl $B put -- k -x </dev/null", keys: "k=-x"},
-	{typed: "kv repl $B SET k 1 </dev/null", keys: "k=1"},
-	{typed: "kv repl $B set k 1 </dev/null", keys: "k=1"},
+	{typed: "kv repl $B SET k 1 </dev/null", keys: "k=v"},
+	{typed: "kv repl $B set k 1 </dev/null", keys: "k=v"},
 	{typed: "kv repl arg.kv blue -context b", keys: "arg=blue"},
 	{typed: "kv arg.kv blue -context b", keys: "arg=blue"},
 	{typed: "kv repl -f arg.kv 1 -context b", lines: none},
@@ -229,11 +209,11 @@ var otherRows = []mistake{
 var (
 	// typedFor has what a person types in the place of a placeholder, in a slip or in an advised line.
 	typedFor = map[string]string{
-		"KEY": "k", "VALUE": `"$ODD"`, "KEYB": "m", "VALUEB": "2", "OTHER": "dir/x", "TIME": "100", "FIELD": "x",
+		"KEY": "k", "VALUE": "v", "FROM": "k", "TO": "dir/x", "OTHER": "dir/x", "TIME": "100", "FIELD": "x",
 		"PREFIX": "dir/", "FILE": "new.backup", "REV": "1", "ID": "99999", "TEXT": "of-B", "CURSOR": "0", "NAME": "n9",
-		"USER": "ada", "ADDRESS": "127.0.0.1:1", "set": "SET",
+		"USER": "ada", "ADDRESS": "127.0.0.1:1", "PROGRAM": "echo locked",
 	}
-	placeholder = regexp.MustCompile(`\b[A-Z]{2,}\b|^set\b`)
+	placeholder = regexp.MustCompile(`\b[A-Z]{2,}\b`)
 	// advisedLine matches a line for sh in a message, and otherCommand a command that lacks kv and the cluster.
 	advisedLine  = regexp.MustCompile("(?m)^  (kv .*)|`(kv [^`]*)`")
 	otherCommand = regexp.MustCompile("`(?:kv (?:help|migrate|login|node -join HOST)|help)[^`]*`|`(remove|set|put)`")
@@ -375,15 +355,14 @@ func keysOf(t *testing.T, c *client.Client) map[string]string {
 	return keys
 }
 
-// makeMistake returns what kv says about a mistake. revision is the value of $REV.
-func (w *twoClusters) makeMistake(t *testing.T, m mistake, revision uint64) string {
+// makeMistake returns what kv says about a mistake.
+func (w *twoClusters) makeMistake(t *testing.T, m mistake) string {
 	if !m.inProcess {
 		return w.sh(t, m.typed, "").err
 	}
-	values := strings.NewReplacer("$B", w.addressB, `"$ODD"`, odd, "''", "", "$REV", fmt.Sprint(revision))
 	args := strings.Fields(m.typed)[1:]
 	for i := range args {
-		args[i] = values.Replace(args[i])
+		args[i] = strings.ReplaceAll(args[i], "$B", w.addressB)
 	}
 	return call(t, "", args...).err
 }
@@ -403,7 +382,7 @@ func (w *twoClusters) follow(t *testing.T, m mistake) (followed int64) {
 	}
 	os.Remove(filepath.Join(w.dir, "new.backup"))
 
-	said := w.makeMistake(t, m, reset.Revision)
+	said := w.makeMistake(t, m)
 	message := otherCommand.ReplaceAllString(said, "")
 	lines := advisedLine.FindAllStringSubmatch(message, -1)
 	if len(lines) != max(cmp.Or(m.lines, 1), 0) || strings.Contains(advisedLine.ReplaceAllString(message, ""), "`") {
@@ -412,7 +391,11 @@ func (w *twoClusters) follow(t *testing.T, m mistake) (followed int64) {
 	asked := w.askedA.Load()
 	var all result
 	for i, match := range lines {
-		line := withWords(match[1]+match[2]) + m.more
+		line := match[1] + match[2]
+		for name, word := range m.words {
+			line = strings.ReplaceAll(line, name, word)
+		}
+		line = withWords(strings.ReplaceAll(line+m.more, "$REV", fmt.Sprint(reset.Revision)))
 		if m.endless {
 			cmd := w.command(t, "exec "+line)
 			cmd.Env = append(cmd.Env, newMember(t, "n1").environment()...)
@@ -459,7 +442,7 @@ func TestAdviceKeepsCredentials(t *testing.T) {
 		if match == nil {
 			t.Fatalf("%s: %s", typed, said)
 		}
-		w.sh(t, match[1]+match[2], "").expect(t, 0)
+		w.sh(t, withWords(match[1]+match[2]), "").expect(t, 0)
 	}
 
 	const addr = "-addr 127.0.0.1:1"
@@ -488,8 +471,8 @@ func TestAdvisedLineIsNotBroken(t *testing.T) {
 	t.Parallel()
 	flags := "-addr " + strings.Repeat("127.0.0.1:1,", 30) + "127.0.0.1:2"
 	for typed, want := range map[string]string{
-		"flushall FLAGS":     "kv FLAGS delete '' -prefix -y",
-		"set FLAGS k v EX 9": "kv put k v -ttl 9 FLAGS",
+		"flushall FLAGS":     "kv FLAGS delete PREFIX -prefix -y",
+		"set FLAGS k v EX 9": "kv FLAGS put KEY VALUE",
 	} {
 		var said strings.Builder
 		s := streams{strings.NewReader(""), io.Discard, &said}

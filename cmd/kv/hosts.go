@@ -65,7 +65,8 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 		c, n, _ := table.Find(rest) // nil after an error
 		// `set` must be meant as the SET of Redis, because a single command has no use for a variable.
 		isSet := c != nil && c.Name == "set"
-		hint := table.Instead(kvLine(start)+" ", rest, (c != nil || i == 0) && !isSet)
+		hint := table.FindHint(kvLine(start)+" ", rest)
+		hasNoOtherMeaning := isSet || (c == nil && i > 0) // the first word may be a host, such as server
 		program, _, _ := command.Table{streams{}.programs()}.Find(rest)
 		switch {
 		case isScript(word):
@@ -74,8 +75,8 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 			return word, "to run it as a command, put -c before it"
 		case program != nil:
 			return word, "for that program, see `kv help " + program.Name + "`"
-		case hint != "":
-			return word, hint
+		case hint.Certain, hint.Text != "" && hasNoOtherMeaning:
+			return word, hint.Text
 		case c == nil:
 			continue
 		}

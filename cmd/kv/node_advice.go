@@ -52,7 +52,7 @@ func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *startadvic
 		}
 	})
 	args, _ := ctx.Value(argumentsKey{}).([]string)
-	_, _ = command.SetFlags(again, args, false) // they were accepted before
+	_, _ = command.SetFlags(again, args) // they were accepted before
 	return startadvice.New(typed, c.Host, c.Network)
 }
 

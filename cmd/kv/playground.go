@@ -232,7 +232,7 @@ func withScriptFlags(args []string) []string {
 	f := flag.NewFlagSet("playground", flag.ContinueOnError)
 	p := new(playgroundFlags)
 	p.define(f)
-	if _, err := command.SetFlags(f, args[1:], false); err != nil || p.file == "" {
+	if _, err := command.SetFlags(f, args[1:]); err != nil || p.file == "" {
 		return args // the command reports the error
 	}
 	file, err := os.Open(p.file)
@@ -257,7 +257,7 @@ func withScriptFlags(args []string) []string {
 func withoutFlagsOf(given, flags []string) []string {
 	all, replaced := new(flag.FlagSet), new(flag.FlagSet)
 	new(playgroundFlags).define(all)
-	_, _ = command.SetFlags(all, given, false) // the command reports an error
+	_, _ = command.SetFlags(all, given) // the command reports an error
 	all.Visit(func(f *flag.Flag) { replaced.Var(f.Value, f.Name, f.Usage) })
 	_, others := command.SplitFlags(replaced, flags)
 	return others

@@ -16,6 +16,7 @@ import (
 	"kv/repl"
 	"kv/repl/builtin/chaos"
 	"kv/repl/command"
+	"kv/repl/job"
 	"kv/repl/page"
 	"kv/repl/script"
 )
@@ -161,7 +162,7 @@ func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v var
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = p.in, p.out, p.err, env
 	defer ignoreTerminal() // the report and the cleaning up follow, whatever has ended the program
 	// A signal that ends ctx is passed on, and the program decides how long it takes to end.
-	return new(command.Host).Run(context.WithoutCancel(ctx), cmd, signals)
+	return job.Run(context.WithoutCancel(ctx), cmd, signals)
 }
 
 // serve prints the variables, and waits for a signal.

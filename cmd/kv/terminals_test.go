@@ -276,7 +276,7 @@ func (d *desk) run(i int, line string) {
 	n, f := &nodeFlags{streams: streams{out: out, err: out}}, flag.NewFlagSet("node", flag.ContinueOnError)
 	terminal.flags, d.terminals[i] = n, terminal
 	n.define(f)
-	_, err := command.SetFlags(f, strings.Fields(args), false)
+	_, err := command.SetFlags(f, strings.Fields(args))
 	must(d.t, err)
 	n.cfg.Network, n.cfg.SegmentBytes, n.logLevel = testsched.TCP(d.t).Network, 64<<10, "warn"
 	n.cfg.Logger, n.cfg.DiskHook = n.logger(), d.disk

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"kv/repl/command"
-
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"kv/repl/command"
-
 	"kv/repl/syntax"
 )
 
@@ -19,7 +18,6 @@ func (l *Line) addInstead(err error) {
 	st, before, source := l.Statement, l.Before, l.Source
 	var usage *command.UsageError
 	var unknown *command.UnknownCommandError
-	_, words := l.splitShared(l.values())
 	switch {
 	case errors.As(err, &usage):
 		if l.endsWithAddress() { // any line would run on another cluster
@@ -30,15 +28,16 @@ func (l *Line) addInstead(err error) {
 			if line != "" {
 				usage.Text += ". To pass the program and its arguments as one word, write" + l.suggest(line)
 			}
-		} else if advice := l.Table.Instead(l.Env.LineStart, words, true); advice != "" && l.Flags != nil {
-			usage.Text += "; " + advice
+		} else if hint := l.hintForArguments(); hint.Certain {
+			usage.Text += "; " + hint.Text
 		} else if line := l.quotedLine(st, restOfLine(source, st.Text), false); line != "" {
 			usage.Text += ". To pass the text as one word, write" + l.suggest(line)
 		}
 	case errors.As(err, &unknown):
+		_, words := l.splitShared(commandWords(st))
 		name, _, _ := strings.Cut(unknown.Name, " ")
 		if i := slices.Index(words, name); i >= 0 { // it may follow a command such as `expect`
-			unknown.Hint = cmp.Or(l.Table.Instead(l.Env.LineStart, words[i:], false), unknown.Hint)
+			unknown.Hint = cmp.Or(l.Table.FindHint(l.Env.LineStart, words[i:]).Text, unknown.Hint)
 		}
 		if len(before.Words) == 0 || before.Line != st.Line {
 			return
@@ -51,19 +50,12 @@ func (l *Line) addInstead(err error) {
 	}
 }
 
-// values returns the commandWords with the values of their variables. It returns nil if a value would become a flag.
-func (l *Line) values() []string {
-	words := commandWords(l.Statement)
-	for i := range words {
-		value, err := l.Words[i].Expand(l.Env.Value)
-		if value != words[i] && flagWord.MatchString(value) {
-			return nil
-		}
-		if err == nil {
-			words[i] = value
-		}
+// hintForArguments returns the hint for a command of kv with the arguments that it has in another tool.
+func (l *Line) hintForArguments() command.Hint {
+	if l.Command == nil {
+		return command.Hint{}
 	}
-	return words
+	return l.Table.FindHint(l.Env.LineStart, append(strings.Fields(l.Command.Name), l.Args...))
 }
 
 // endsWithAddress reports whether the command has one argument too many, which seems to be meant for -addr. If the

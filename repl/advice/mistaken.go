@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"kv/repl/command"
-
 	"kv/repl/syntax"
 )
 

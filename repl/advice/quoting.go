@@ -3,7 +3,6 @@ package advice
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -140,20 +139,17 @@ func hasVariables(w syntax.Word) bool {
 	return err != nil
 }
 
-// variables matches what may be a variable.
-var variables = regexp.MustCompile(`\$\{?(\w+|\?)`)
-
 // spell returns the word that keeps all characters of a text. Its variables stay variables if all of them are set.
 func (l *Line) spell(text string) string {
-	found := variables.FindAllStringSubmatch(text, -1)
-	unset := func(match []string) bool {
-		_, err := l.Env.Value(match[1])
-		return err != nil
-	}
-	if len(found) == 0 || slices.ContainsFunc(found, unset) {
+	quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
+	statements, err := syntax.Parse(quoted)
+	if err != nil || !hasVariables(statements[0].Words[0]) {
 		return syntax.Quote(text)
 	}
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
+	if _, unset := statements[0].Words[0].Expand(l.Env.Value); unset != nil {
+		return syntax.Quote(text)
+	}
+	return quoted
 }
 
 // suggestion returns a line to type, as the end of a message. A long one is cut.

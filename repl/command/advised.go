@@ -56,3 +56,51 @@ func KVLine(args ...string) string {
 	}
 	return ShellLine(append([]string{"kv"}, masked...))
 }
+
+// NameFirst returns words in an order that begins with the name of a command, or as they are if there is none. Flags
+// may stand before the name and between its two words: `-o json lease list`. texts are the texts of words. common
+// defines the flags that all commands share; it may be nil.
+func NameFirst[W any](t Table, words []W, texts []string, common func(*flag.FlagSet)) []W {
+	shared, _ := new(Command).flags(common)
+	var name []int
+	for _, c := range t.withHidden() {
+		for _, text := range append([]string{c.Name}, c.Aliases...) {
+			parts := strings.Fields(text)
+			if !slices.ContainsFunc(texts, func(w string) bool { return strings.EqualFold(w, parts[0]) }) {
+				continue
+			}
+			own, _ := c.flags(nil)
+			c.translator(own)
+			at := firstArguments(texts, len(parts), own, shared)
+			isAt := func(i int, part string) bool { return strings.EqualFold(texts[i], part) }
+			if len(at) > len(name) && slices.EqualFunc(at, parts, isAt) {
+				name = at
+			}
+		}
+	}
+	var first, others []W
+	for i, w := range words {
+		if slices.Contains(name, i) {
+			first = append(first, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+	return append(first, others...)
+}
+
+// firstArguments returns the indexes of the first n words that are neither flags nor their values.
+func firstArguments(words []string, n int, own, shared *flag.FlagSet) (at []int) {
+	for i := 0; i < len(words) && len(at) < n; i++ {
+		if !flagPattern.MatchString(words[i]) {
+			at = append(at, i)
+			continue
+		}
+		name, _, joined := strings.Cut(flagName(words[i]), "=")
+		known := cmp.Or(LookupFlag(own, name), LookupFlag(shared, name))
+		if known != nil && !joined && !IsSwitch(known) {
+			i++
+		}
+	}
+	return at
+}

@@ -26,7 +26,7 @@ func FuzzSplitFlags(f *testing.F) {
 		set := new(flag.FlagSet)
 		addr := set.String("addr", "", "")
 		set.Bool("y", false, "")
-		args, err := SetFlags(set, words, false)
+		args, err := SetFlags(set, words)
 		return set, append(slices.Clone(args), *addr, set.Lookup("y").Value.String()), err
 	}
 	f.Fuzz(func(t *testing.T, line string) {

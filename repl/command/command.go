@@ -137,7 +137,7 @@ func (c *Command) OwnArgs() int { return len(c.signature().Counted()) - 1 }
 
 // Redirects reports whether `|` and `>` hand the answer of the command to a program or a file. For a command
 // that wraps another one they belong to that, and in `partition n1 | n2` they separate arguments.
-func (c *Command) Redirects() bool { return !c.Wraps() && !c.signature().HasBar() }
+func (c *Command) Redirects() bool { return !c.Wraps() && !c.signature().hasBar() }
 
 // Usage returns the line that says how to write the command.
 func (c *Command) Usage() string {

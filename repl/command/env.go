@@ -46,6 +46,8 @@ type Env struct {
 	// Patient: a command that names the leader or a follower of a playground waits for an election. A test is faster than
 	// a person.
 	Patient bool
+	// TabWait is how long a completion waits for the cluster. With 0, it waits as briefly as suits the Tab key.
+	TabWait time.Duration
 
 	// State outlives the command and ends with the session.
 	State *State

@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -115,20 +114,6 @@ func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 		return nil, errNoHost
 	}
 	return job.ShellCommand(line, args...), nil
-}
-
-// Run runs a program in a process group of its own and returns its exit code, as a shell reports it. The program gets the
-// terminal when it needs it, and the signals that arrive on the channel, which may be nil. When the program or ctx ends,
-// the group gets SIGTERM, and SIGKILL after 2 s. It does not outlive this process. On Windows the group is a job
-// object, whose processes are ended at once, and no signal is passed on.
-//
-// On Unix, Run starts this executable twice more, as helper processes, so package initializers may run again there;
-// main does not. What an initializer prints becomes part of the program's output.
-func (h *Host) Run(ctx context.Context, program *exec.Cmd, signals <-chan os.Signal) (code int, err error) {
-	if h == nil {
-		return 0, errNoHost
-	}
-	return job.Run(ctx, program, signals)
 }
 
 // Paths returns the files and directories whose path begins with part, at most 100.

@@ -82,19 +82,20 @@ func (c *Command) checkCount(args []string) error {
 	if len(args) < len(params) && !params[len(args)].Optional {
 		return Misuse("%s is missing", params[len(args)].Name)
 	}
-	if len(args) > len(params) && !params.Repeats() {
+	if len(args) > len(params) && !params.repeats() {
 		return Misuse("unexpected argument %q", args[len(params)])
 	}
 	return nil
 }
 
-// SetFlags sets flags and returns the other words; see Parse. With early set, the flags end at the
-// first other word. It is for a second look at a line, so it accepts empty and repeated values.
-func SetFlags(f *flag.FlagSet, words []string, early bool) (args []string, err error) {
-	return setFlags(f, words, early, nil)
+// SetFlags sets flags and returns the other words; see Parse. It is for a second look at a line, so it accepts empty
+// and repeated values.
+func SetFlags(f *flag.FlagSet, words []string) ([]string, error) {
+	return setFlags(f, words, false, nil)
 }
 
-// setFlags is SetFlags. Unless written is nil, it checks the value of each flag, and adds it to written.
+// setFlags is SetFlags. With early set, the flags end at the first other word. Unless written is nil, setFlags checks
+// the value of each flag, and adds it to written.
 func setFlags(f *flag.FlagSet, words []string, early bool, written map[string]string) (args []string, err error) {
 	for len(words) > 0 {
 		switch word := words[0]; {
@@ -183,31 +184,4 @@ func flagName(word string) string { return strings.TrimPrefix(word[1:], "-") }
 func IsSwitch(f *flag.Flag) bool {
 	b, ok := f.Value.(interface{ IsBoolFlag() bool })
 	return ok && b.IsBoolFlag()
-}
-
-// Nearest returns the candidate that word is most likely a misspelling of, "" if there is none.
-func Nearest(word string, candidates []string) string {
-	best, limit := "", min(len(word), 3)
-	for _, c := range candidates {
-		if d := difference(word, c); d < limit {
-			best, limit = c, d
-		}
-	}
-	for _, c := range candidates {
-		if best == "" && word != "" && strings.HasPrefix(c, word) {
-			best = c
-		}
-	}
-	return best
-}
-
-// difference returns how many bytes differ between the common beginning and the common end of two words.
-func difference(a, b string) int {
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	return max(len(a), len(b))
 }

@@ -65,9 +65,13 @@ func TestParse(t *testing.T) {
 func TestNearest(t *testing.T) {
 	t.Parallel()
 	for word, want := range map[string]string{
-		"gte": "get", "lern": "learn", "memebrs": "members", "statsu": "status", "hist": "history", "pt": "put", "putt": "put", "xyz": "", "g": "get", "q": "", "": "",
+		"gte": "get", "ptu": "put", "memebrs": "members", "statsu": "status", // swapped letters
+		"lern": "learn", "pt": "put", "putt": "put", "tansfr": "transfer", "mmbrs": "members",
+		"hist": "history", "g": "get", "stat": "status", "star": "start", // beginnings
+		"xyz": "", "q": "", "": "", "cd": "", "pwd": "", "grep": "", "select": "", "python": "", "top": "",
 	} {
-		if got := Nearest(word, []string{"get", "put", "history", "learn", "members", "status"}); got != want {
+		names := []string{"get", "put", "list", "history", "learn", "members", "start", "status", "transfer", "delete"}
+		if got := Nearest(word, names); got != want {
 			t.Errorf("%q: did you mean %q? want %q", word, got, want)
 		}
 	}

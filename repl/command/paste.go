@@ -1,7 +1,9 @@
 package command
 
 import (
+	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 
 	"kv/internal/words"
@@ -31,4 +33,35 @@ func PasteWord(word string) string {
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
 	return "'" + inSingleQuotes.Replace(word) + "'"
+}
+
+// needsDashes matches the arguments that need "--" before them: what looks like a flag, or like a wildcard.
+var needsDashes = regexp.MustCompile(`^--?([a-zA-Z]|$)|^[^*?]*\*+$`)
+
+// PasteLine returns a command with flags. command is its name, followed by its arguments. start is Env.LineStart:
+// unless it is empty, the line is for sh alone.
+func PasteLine(start string, command, flags []string) string {
+	all, quote := slices.Concat(command, flags), PasteWord
+	if i := slices.IndexFunc(command, needsDashes.MatchString); i >= 0 {
+		all = slices.Concat(command[:i], flags, []string{"--"}, command[i:])
+	}
+	if start != "" {
+		quote = words.ShellWord
+	}
+	for i, word := range all {
+		all[i] = quote(word)
+	}
+	return start + strings.Join(all, " ")
+}
+
+// PasteArgument is PasteWord for an argument that no flag follows. It puts "--" before the word if that is needed.
+func PasteArgument(word string) string { return PasteLine("", []string{word}, nil) }
+
+// ShellLine returns the line for sh that runs a program with arguments. A single word is such a line already.
+func ShellLine(program []string) string {
+	quoted := slices.Clone(program)
+	for i := 1; i < len(quoted); i++ {
+		quoted[i] = words.ShellWord(quoted[i])
+	}
+	return strings.Join(quoted, " ")
 }

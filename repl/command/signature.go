@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file parses the declaration of a command's arguments, such as "KEY [VALUE]"; command.Command.Args has
+// This file parses the declaration of a command's arguments, such as "KEY [VALUE]"; Command.Args has
 // the grammar. What the shell does with arguments, and what its usage shows, follows from the result.
 
 // The types of arguments that the shell knows. Any other name stands for text.
@@ -16,7 +16,7 @@ const (
 	File         = "FILE"
 	From         = "FROM" // a key or a prefix, as is To
 	Key          = "KEY"
-	Log          = "LOG" // of a Raft node, as package examlogs reads it
+	Log          = "LOG" // of a Raft node, as courses write it
 	Member       = "MEMBER"
 	Node         = "NODE"
 	Pattern      = "PATTERN"
@@ -70,13 +70,13 @@ func (s Signature) Words() []string {
 // Counted returns the parameters without the bars between them.
 func (s Signature) Counted() Signature { return slices.DeleteFunc(slices.Clone(s), Param.isBar) }
 
-// HasBar reports whether a bar stands between arguments.
-func (s Signature) HasBar() bool { return slices.ContainsFunc(s, Param.isBar) }
+// hasBar reports whether a bar stands between arguments.
+func (s Signature) hasBar() bool { return slices.ContainsFunc(s, Param.isBar) }
 
 func (p Param) isBar() bool { return p.word == bar }
 
-// Repeats reports whether there is no limit to the number of arguments.
-func (s Signature) Repeats() bool {
+// repeats reports whether there is no limit to the number of arguments.
+func (s Signature) repeats() bool {
 	return slices.ContainsFunc(s, func(p Param) bool { return p.Repeated })
 }
 
@@ -89,8 +89,8 @@ func (s Signature) Wraps() bool {
 	return last.Repeated && strings.HasSuffix(last.Name, CommandParam) // also after a keyword, as in VALUE|=COMMAND…
 }
 
-// BeginsCommand reports whether the argument is the first word of a command, which further arguments continue.
-func (p Param) BeginsCommand() bool { return p.Name == CommandParam && !strings.HasSuffix(p.word, "]") }
+// beginsCommand reports whether the argument is the first word of a command, which further arguments continue.
+func (p Param) beginsCommand() bool { return p.Name == CommandParam && !strings.HasSuffix(p.word, "]") }
 
 // Offers reports whether a keyword is a choice for one of the arguments.
 func (s Signature) Offers(keyword string) bool {

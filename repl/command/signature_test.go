@@ -22,7 +22,7 @@ func TestParseSignature(t *testing.T) {
 		"[NAME] [VALUE|=COMMAND…]": {counted: 2, repeats: true, wraps: true},
 	} {
 		s := ParseSignature(text)
-		if got := (facts{len(s.Counted()), s.Repeats(), s.Wraps(), s.HasBar()}); got != want {
+		if got := (facts{len(s.Counted()), s.repeats(), s.Wraps(), s.hasBar()}); got != want {
 			t.Errorf("%q: got %+v, want %+v", text, got, want)
 		}
 	}
@@ -44,7 +44,7 @@ func FuzzParse(f *testing.F) {
 		if !slices.Equal(s.Words(), strings.Fields(text)) {
 			t.Errorf("%q is shown as %q", text, s.Words())
 		}
-		if s.Wraps() && !s.Repeats() {
+		if s.Wraps() && !s.repeats() {
 			t.Errorf("%q wraps a command of limited length", text)
 		}
 		for _, p := range s {

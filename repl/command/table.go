@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -18,13 +19,13 @@ type Table []Group
 type Group struct {
 	Title    string
 	Commands []*Command
-	// Hints answer lines that are no commands, such as those of other tools. A key is such a line, in which words in
-	// upper case stand for any word. Its value is the advice, in which they are replaced by what was typed:
+	// Hints answer lines that are no commands of kv, such as those of other tools. A key is such a line, whose
+	// arguments are in upper case. Its value is a fixed text that names kv's command:
 	//
 	//	"setnx KEY VALUE": "write `put KEY VALUE -if-absent`"
 	//
-	// A last word such as PROGRAM… stands for all the remaining words, as one line for sh. A command in backquotes
-	// also gets the flags that were typed. One that begins with kv is about another process, and gets none.
+	// A hint drops the other words that were typed, although one of them may have been meant to choose the cluster. So
+	// a command in a hint must do no harm if it is pasted as it stands.
 	Hints map[string]string
 }
 
@@ -51,17 +52,16 @@ func (t Table) Find(words []string) (c *Command, n int, err error) {
 	if c != nil && !slices.ContainsFunc(t, func(g Group) bool { return g.Hints[c.Name] != "" }) {
 		return c, n, nil
 	}
-	args, _, _ := cutFlags(words) // only a session knows all flags; see Instead
-	name, advice := t.hint("", args, false)
-	if advice != "" {
-		return nil, 0, &UnknownCommandError{name, advice}
+	hint := t.FindHint("", words)
+	if hint.Text != "" {
+		return nil, 0, &UnknownCommandError{hint.Name, hint.Text}
 	}
 	first := strings.ToLower(words[0])
 	unknown := &UnknownCommandError{strings.Join(words[:min(2, len(words))], " "), "see `help`"}
 	if family := t.family(first); len(family) > 0 {
 		unknown.Hint = fmt.Sprintf("%s goes with %s", first, strings.Join(family, ", "))
-	} else if unknown.Name = words[0]; Nearest(first, t.names()) != "" {
-		unknown.Hint = "did you mean " + Nearest(first, t.names()) + "?"
+	} else if unknown.Name = words[0]; Nearest(first, t.Names()) != "" {
+		unknown.Hint = "did you mean " + Nearest(first, t.Names()) + "?"
 	}
 	return nil, 0, unknown
 }
@@ -79,8 +79,8 @@ func (t Table) named(words []string, equal func(a, b string) bool) (*Command, in
 	return nil, 0
 }
 
-// names returns the first words of all commands.
-func (t Table) names() []string {
+// Names returns the names of the commands, with one word for a family such as `lease`.
+func (t Table) Names() []string {
 	var names []string
 	for _, c := range t.All() {
 		first, _, _ := strings.Cut(c.Name, " ")
@@ -136,7 +136,7 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 				p.value = accepted(f)
 				return p
 			}
-		case len(p.args) > 0 && p.args[0].BeginsCommand():
+		case len(p.args) > 0 && p.args[0].beginsCommand():
 			return t.place(words, common)
 		case len(p.args) > 0 && !p.args[0].Repeated:
 			p.args = p.args[1:]
@@ -240,7 +240,7 @@ func withoutFlags(f *flag.FlagSet, names []string) []string {
 
 // words returns what may stand for the name of an argument.
 func (t Table) words(ctx context.Context, env *Env, c *Command, name, part string) []string {
-	brief, cancel := LimitTabWait(ctx, completeWait)
+	brief, cancel := context.WithTimeout(ctx, cmp.Or(env.TabWait, completeWait))
 	defer cancel()
 	if c.Words != nil {
 		if found := c.Words(brief, env, name); found != nil {
@@ -249,7 +249,7 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 	}
 	switch name {
 	case CommandParam:
-		return t.names()
+		return t.Names()
 	case Key, Prefix, Pattern, From, To:
 		return keys(ctx, env, part)
 	case Member:
@@ -277,7 +277,7 @@ func keys(ctx context.Context, env *Env, part string) []string {
 	if env.Client == nil {
 		return nil
 	}
-	ctx, cancel := LimitTabWait(ctx, keysWait)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(env.TabWait, keysWait))
 	defer cancel()
 	found, _ := keyspace.Complete(ctx, env.Client, part, mostWords) // without an answer there is nothing to offer
 	return found

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"flag"
 	"slices"
 	"strings"
@@ -8,33 +9,7 @@ import (
 	"kv/internal/words"
 )
 
-// This file answers a flag that a command does not have. Most often another command has it, so the answer names what
-// works in this one.
-
-// relatedFlags are groups of flags that serve a similar purpose in different commands.
-var relatedFlags = [][]string{
-	{"limit", "n", "count"},
-	{"y", "force", "yes"},
-	{"data-dir", "data", "dir"},
-	{"timeout", "wait"},
-	{"from-rev", "rev", "if-rev"},
-	{"since", "from-rev"},
-	{"file", "f"},
-}
-
-// flagArguments has the arguments by which some commands take what others take as the value of a flag.
-var flagArguments = map[string][]string{
-	"at":     {Member, Node},
-	"addr":   {Member, "ADDRESS", "HOST:PORT"},
-	"file":   {File},
-	"key":    {Key},
-	"lease":  {"ID"},
-	"prefix": {Prefix},
-	"rev":    {"REV"},
-	"ttl":    {"TTL"},
-	"user":   {"USER"},
-	"value":  {"VALUE"},
-}
+// This file answers a flag that a command does not have.
 
 // textArguments are the arguments that may well begin with a dash.
 var textArguments = []string{Key, "VALUE", "TEXT", "ARGUMENT"}
@@ -62,18 +37,6 @@ func (c *Command) insteadOfFlag(name string, f *flag.FlagSet, line []string) str
 	if f.Lookup("addr") != nil && slices.Contains([]string{"address", "host", "port"}, name) {
 		return "use -addr HOST:PORT"
 	}
-	related := relatedFlag(f, name)
-	if related != nil {
-		_, help := flag.UnquoteUsage(related)
-		help, _, _ = strings.Cut(help, " (") // its default
-		help, _, _ = strings.Cut(help, ";")
-		return "use " + flagUsage(related) + " (" + help + ")"
-	}
-	for _, p := range c.signature() {
-		if slices.Contains(flagArguments[name], p.Name) && !c.Wraps() {
-			return "write " + p.Name + " as an argument, without the flag"
-		}
-	}
 	near := nearFlags(f, name)
 	if near != "" {
 		return "did you mean -" + near + "?"
@@ -96,20 +59,7 @@ func (c *Command) insteadOfFlag(name string, f *flag.FlagSet, line []string) str
 	return "here you can use " + words.List(own)
 }
 
-// relatedFlag returns the flag of f that serves a similar purpose as the one with a name, nil if there is none.
-func relatedFlag(f *flag.FlagSet, name string) *flag.Flag {
-	for _, group := range relatedFlags {
-		for _, other := range group {
-			related := f.Lookup(other)
-			if slices.Contains(group, name) && related != nil && related.Usage != Hidden {
-				return related
-			}
-		}
-	}
-	return nil
-}
-
-// nearFlags returns the flag of which a name may be a misspelling, or else those that end with it; "" for none.
+// nearFlags returns the flags that end with a name, or else the flag of which it may be a misspelling; "" for none.
 func nearFlags(f *flag.FlagSet, name string) string {
 	var names, longer []string
 	visible(f, func(f *flag.Flag) {
@@ -120,19 +70,15 @@ func nearFlags(f *flag.FlagSet, name string) string {
 			longer = append(longer, f.Name)
 		}
 	})
-	near := Nearest(name, names)
-	if near != "" {
-		return near
-	}
-	return strings.Join(longer, " or -")
+	return cmp.Or(strings.Join(longer, " or -"), Nearest(name, names))
 }
 
 // lacksText reports whether a line has room for one more argument that is any text, as `put balance -x` has. A list of
 // words always has room, so it counts only for a command without flags, such as `echo`.
 func (c *Command) lacksText(f *flag.FlagSet, line []string, hasFlags bool) bool {
 	params := c.signature().Counted()
-	given := len(firstArguments(line, len(line), func(name string) *flag.Flag { return LookupFlag(f, name) }))
-	if given >= len(params) && !params.Repeats() {
+	given := len(firstArguments(line, len(line), f, f))
+	if given >= len(params) && !params.repeats() {
 		return false
 	}
 	next := params[min(given, len(params)-1)]

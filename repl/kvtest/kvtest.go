@@ -31,7 +31,7 @@ type Cluster struct {
 	Client *client.Client
 
 	t         testing.TB
-	loads     *session.Keeper
+	loads     *session.LoadKeeper
 	variables *variables
 }
 
@@ -72,7 +72,7 @@ func StartWith(t testing.TB, cfg playground.Config) *Cluster {
 		t.Fatalf("connect to the playground: %v", err)
 	}
 	t.Cleanup(func() { c.Close() })
-	loads := new(session.Keeper)
+	loads := new(session.LoadKeeper)
 	t.Cleanup(loads.Discard)
 	return &Cluster{Cluster: cluster, Client: c, t: t, loads: loads, variables: new(variables)}
 }

@@ -127,7 +127,7 @@ func situationOf(env *command.Env) judge.Situation {
 	if a, isArranged := p.Arranged(); isArranged {
 		s[judge.Property{Kind: "arrangement"}] = fmt.Sprint(a)
 	}
-	if command.Of[session.Load](env.State).Load() {
+	if command.Of[session.RunningLoad](env.State).Load() {
 		s[judge.Property{Kind: "load"}] = "on"
 	}
 	return s

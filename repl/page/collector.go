@@ -252,7 +252,7 @@ func (c *collector) frame() frame {
 			f.Writes = c.writes.second
 		}
 	}
-	f.keyList, f.Load = c.keys, command.Of[session.Load](c.env.State).Load()
+	f.keyList, f.Load = c.keys, command.Of[session.RunningLoad](c.env.State).Load()
 	if f.TimersWait {
 		c.heldAt = time.Now()
 	}

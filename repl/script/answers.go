@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"kv/repl/command"
-
 	"kv/repl/syntax"
 )
 

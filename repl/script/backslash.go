@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"kv/repl/command"
-
 	"kv/repl/syntax"
 )
 

@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-
 	"kv/repl/print"
 	"kv/repl/syntax"
 	"kv/repl/waiting"
@@ -26,7 +24,7 @@ func (s *Session) commands() []*command.Command {
 			Name: "set", Args: "[NAME] [VALUE|=COMMAND…]", Help: "Set a variable, or list the variables.",
 			More: "`set n 5` stores text, `set n = list -count` the output of a command. $n or ${n} stands for\n" +
 				"the value, also in double quotes. $? is the exit code of the last command.",
-			Example: "set who = leader; kill $who", Run: s.set, Remark: s.notAKey,
+			Example: "set who = leader; kill $who", Run: s.set, Remark: notAKey,
 			InTransaction: command.BesideTransaction,
 		},
 		{
@@ -86,37 +84,13 @@ func (s *Session) commands() []*command.Command {
 
 func always(*flag.FlagSet) bool { return true }
 
-// redisOptions are the options of SET in Redis as flags. `put` has only the first two.
-var redisOptions = map[string]string{
-	"EX": "-ttl", "NX": "-if-absent", "XX": "-xx", "PX": "-px", "EXAT": "-exat", "PXAT": "-pxat", "KEEPTTL": "-keepttl",
-}
-
 // notAKey is the Remark of `set`, which stores a key in Redis.
-func (s *Session) notAKey(env *command.Env, args []string, _ *command.Command) (text, instead string) {
+func notAKey(env *command.Env, args []string, _ *command.Command) (text, instead string) {
 	if len(args) != 2 || strings.HasPrefix(args[1], "=") {
 		return "", ""
 	}
-	st, _ := single(args[1]) // it is the end of a statement
-	var words, value, flags []string
-	for _, w := range st.Words {
-		word, _ := w.Expand(s.Value) // `set` reports the error
-		words = append(words, word)
-	}
-	words, _ = s.withoutGlobalFlags(words)
-	for _, word := range words {
-		switch option := cmp.Or(redisOptions[strings.ToUpper(word)], word); {
-		case value != nil && (flags != nil || strings.HasPrefix(option, "-")):
-			flags = append(flags, option)
-		case value != nil || word != "--":
-			value = append(value, word)
-		}
-	}
-	text = "This sets the variable $" + args[0] + " of the shell, not a key. To store a key, "
-	instead = command.PasteLine("", []string{"put", args[0], strings.Join(value, " ")}, flags)
-	if _, err := env.Parse(instead); err != nil || value == nil {
-		return text + "use `put`.", ""
-	}
-	return text + "write", instead
+	const format = "This sets the variable $%s of the shell, not a key. To store a key, write `%sput KEY VALUE`."
+	return fmt.Sprintf(format, args[0], env.LineStart), ""
 }
 
 // variable is a variable in the list of `set`.
@@ -140,7 +114,7 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 		}
 		return s.Value(args[0])
 	}
-	if s.Single { // notAKey has shown the line with `put`, which a usage error would repeat
+	if s.Single { // notAKey has named `put`, which a usage error would repeat
 		const text = "nothing was stored: a variable lasts only in the shell or in a script, and put stores a key"
 		return nil, &command.ScriptError{ExitCode: print.ExitUsage, Text: text}
 	}

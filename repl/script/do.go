@@ -8,9 +8,8 @@ import (
 
 	"kv/repl/advice"
 	"kv/repl/command"
-	"kv/repl/session"
-
 	"kv/repl/print"
+	"kv/repl/session"
 	"kv/repl/syntax"
 	"kv/repl/waiting"
 )

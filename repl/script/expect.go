@@ -12,7 +12,6 @@ import (
 	"kv/internal/wait"
 	"kv/proto/kverr"
 	"kv/repl/command"
-
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -92,7 +91,7 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *Expectation) e
 		if e.Met(found, want, err) {
 			return nil
 		}
-		if IsInvalid(err) || (print.HasName(err, "usage") && !e.Fails()) { // it will not get better
+		if isInvalid(err) || (print.HasName(err, "usage") && !e.Fails()) { // it will not get better
 			if e.Fails() {
 				err = kverr.Advise(err, "The command is not valid. If you expect that, write `fails with usage`.")
 			}
@@ -108,7 +107,7 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *Expectation) e
 
 // flagsFirst moves the flags of Global, such as -addr, from behind the operator of `kv expect` to its front.
 func (s *Session) flagsFirst(st syntax.Statement) syntax.Statement {
-	from := AfterOperator(st.Words)
+	from := afterOperator(st.Words)
 	if !s.Single || s.Global == nil || !st.Words[0].Keyword("expect") || from == len(st.Words) {
 		return st
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"kv/repl/command"
-
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

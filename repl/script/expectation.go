@@ -143,9 +143,9 @@ func (e *Expectation) readOperator(words []syntax.Word) error {
 	return nil
 }
 
-// AfterOperator returns the index of the first word that follows the command of an expectation, its operator, and what
+// afterOperator returns the index of the first word that follows the command of an expectation, its operator, and what
 // that compares with.
-func AfterOperator(words []syntax.Word) int {
+func afterOperator(words []syntax.Word) int {
 	at := slices.IndexFunc(words, func(w syntax.Word) bool { return isComparison(w) || w.Keyword("within") })
 	switch {
 	case at < 0:
@@ -156,8 +156,8 @@ func AfterOperator(words []syntax.Word) int {
 	return at + 1
 }
 
-// IsInvalid reports whether the shell has refused a command for how it is written, so that the cluster was not asked.
-func IsInvalid(err error) bool {
+// isInvalid reports whether the shell has refused a command for how it is written, so that the cluster was not asked.
+func isInvalid(err error) bool {
 	return print.HasName(err, "usage") && !errors.As(err, new(*kverr.Error))
 }
 
@@ -173,7 +173,7 @@ func (e Expectation) Allows(err error) bool {
 		return err == nil
 	}
 	if e.Want.Text == "" {
-		return err != nil && !IsInvalid(err)
+		return err != nil && !isInvalid(err)
 	}
 	return err != nil && print.HasName(err, e.Want.Text)
 }

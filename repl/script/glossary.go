@@ -25,8 +25,8 @@ type Term struct {
 	also string // other words that it explains, separated by commas
 }
 
-// FindTerm returns a word. Letter case, the plural and what separates its parts do not matter: "commit index" is commitIndex.
-func FindTerm(name string) (Term, bool) {
+// findTerm returns a word. Letter case, the plural and what separates its parts do not matter: "commit index" is commitIndex.
+func findTerm(name string) (Term, bool) {
 	matches := func(known string) bool { return known != "" && bare(known) == bare(name) }
 	for _, w := range glossary {
 		if matches(w.Name) || slices.ContainsFunc(strings.Split(w.also, ","), matches) {
@@ -38,7 +38,7 @@ func FindTerm(name string) (Term, bool) {
 
 var separators = strings.NewReplacer(" ", "", "-", "", "_", "")
 
-// bare returns what Find compares.
+// bare returns what findTerm compares.
 func bare(name string) string {
 	return strings.TrimSuffix(separators.Replace(strings.ToLower(name)), "s")
 }

@@ -3,7 +3,6 @@ package script
 import (
 	"kv/repl/command"
 	"kv/repl/lab"
-
 	"kv/repl/syntax"
 )
 

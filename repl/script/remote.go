@@ -5,8 +5,6 @@ import (
 	"context"
 	"flag"
 	"io"
-	"slices"
-	"strings"
 
 	"kv/repl/command"
 	"kv/repl/print"
@@ -15,7 +13,8 @@ import (
 // remote returns a function that runs a call in the playground of another process. words follow the command's name.
 func (s *Session) remote(c *call, words []string) command.Run {
 	return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
-		words, addressed := s.withoutGlobalFlags(words)
+		_, own := command.SplitFlags(s.globalFlags(), words)
+		addressed := command.Given(c.flags, "addr", "context", "credentials")
 		var addresses []string
 		if env.Client != nil && (addressed || !s.Single) {
 			addresses = env.Client.Addresses()
@@ -26,7 +25,7 @@ func (s *Session) remote(c *call, words []string) command.Run {
 		}
 		answer := print.Stream(func(w io.Writer) error {
 			guest.Out = w
-			return env.Remote(ctx, guest, c.Name+" "+Quote(words), addresses)
+			return env.Remote(ctx, guest, c.Name+" "+Quote(own), addresses)
 		})
 		if c.reader != "" {
 			return answer, nil
@@ -35,23 +34,11 @@ func (s *Session) remote(c *call, words []string) command.Run {
 	}
 }
 
-// withoutGlobalFlags removes the flags of Session.Global, and reports whether one of them names a cluster.
-func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bool) {
+// globalFlags returns the flags of Session.Global.
+func (s *Session) globalFlags() *flag.FlagSet {
 	global := flag.NewFlagSet("", flag.ContinueOnError)
 	if s.Global != nil {
 		s.Global(global)
 	}
-	for i := 0; i < len(words); i++ {
-		name, _, joined := strings.Cut(strings.TrimLeft(words[i], "-"), "=")
-		f := command.LookupFlag(global, name)
-		if f == nil || !strings.HasPrefix(words[i], "-") {
-			own = append(own, words[i])
-			continue
-		}
-		addressed = addressed || slices.Contains([]string{"addr", "context", "credentials"}, f.Name)
-		if !command.IsSwitch(f) && !joined {
-			i++
-		}
-	}
-	return own, addressed
+	return global
 }

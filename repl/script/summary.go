@@ -127,7 +127,7 @@ func (m summary) draw(width, explained, rows int) string {
 		column = max(column, len(g.Title)+2)
 	}
 	for _, g := range m.groups {
-		lines = append(lines, groupRows(print.Pad(bold(g.Title), column), firstWords(g.Commands), width, rows))
+		lines = append(lines, groupRows(print.Pad(bold(g.Title), column), command.Table{g}.Names(), width, rows))
 	}
 	return strings.Join(append(lines, print.Wrap(m.more, width, 0)), "\n")
 }
@@ -155,14 +155,4 @@ func groupRows(title string, names []string, width, rows int) string {
 		}
 	}
 	return text
-}
-
-// firstWords returns the names of commands, with one word for a family such as `lease`.
-func firstWords(commands []*command.Command) []string {
-	var words []string
-	for _, c := range commands {
-		word, _, _ := strings.Cut(c.Name, " ")
-		words = append(words, word)
-	}
-	return slices.Compact(words)
 }

@@ -1,13 +1,13 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"kv/repl/command"
-
 	"kv/repl/condition"
 	"kv/repl/syntax"
 )
@@ -24,15 +24,12 @@ const (
 // Complete returns the words that may follow words and begin with part. Of the commands, it offers those that work on
 // the cluster.
 func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
-	if s.CompleteWait > 0 {
-		ctx = command.WithTabWait(ctx, s.CompleteWait)
-	}
 	env := *s.Env
 	env.Client = s.Connection().Client
 	if c, found := condition.In(&env).Recent(recentLook); found && c.Outlook() == condition.NoAnswer {
 		env.Client = nil // asking for keys or members would only hold up the person
 	}
-	brief, cancel := command.LimitTabWait(ctx, tabWait)
+	brief, cancel := context.WithTimeout(ctx, cmp.Or(env.TabWait, tabWait))
 	defer cancel()
 	return s.tableFor(s.audience(brief), s.offered()).Complete(ctx, &env, words, part, s.flags(new(call)))
 }

@@ -23,7 +23,7 @@ import (
 // At most so many lines and bytes wait to be shown. An empty queue takes a line of any size.
 const mostLines, mostBytes = 1000, 1 << 20
 
-// WatchReplaced is the reason for End after another cluster has taken the place of the one that was watched.
+// WatchReplaced is the reason for Watches.End after another cluster has taken the place of the one that was watched.
 const WatchReplaced = "the cluster was replaced"
 
 type allowedKey struct{}
@@ -33,7 +33,7 @@ func AllowBackground(ctx context.Context, allowed bool) context.Context {
 	return context.WithValue(ctx, allowedKey{}, allowed)
 }
 
-// BackgroundAllowed reports whether a command may return an Answer.
+// BackgroundAllowed reports whether a command may return a BackgroundAnswer.
 func BackgroundAllowed(ctx context.Context) bool { return ctx.Value(allowedKey{}) == true }
 
 // BackgroundAnswer is the answer of a command that goes on in the background.
@@ -139,7 +139,7 @@ func (w *Watches) Names() (names []string) {
 	return names
 }
 
-// End ends all watches, and says so if there were any. because is "", or a clause such as Replaced.
+// End ends all watches, and says so if there were any. because is "", or a clause such as WatchReplaced.
 func (w *Watches) End(because string) {
 	stopped := w.stop(func(*watch) bool { return true })
 	if because != "" {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"kv/repl/command"
-
 	"kv/repl/print"
 )
 

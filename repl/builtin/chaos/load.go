@@ -131,10 +131,10 @@ type background struct {
 	clients  *clients // guarded by mu; nil if none runs
 	starting bool     // guarded by mu
 	// running tells the page whether clients is set; nil before the first load. Guarded by mu.
-	running *session.Load
+	running *session.RunningLoad
 	// keeper takes over the load and its history at the end of the session. It is nil before the first load, and if the
 	// load ends with the session. Both are guarded by mu.
-	keeper  *session.Keeper
+	keeper  *session.LoadKeeper
 	history *check.History
 }
 
@@ -142,7 +142,7 @@ type background struct {
 // was kept.
 func currentLoad(env *command.Env) *background {
 	own := command.Of[background](env.State)
-	kept, isKept := session.KeeperOf(env).Load().(*background)
+	kept, isKept := session.LoadKeeperOf(env).Load().(*background)
 	if isKept && !own.runs() {
 		return kept
 	}
@@ -165,7 +165,7 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	if taken {
 		return nil, errors.New("a load is running already; end it with `load stop`")
 	}
-	keeper := session.KeeperOf(env)
+	keeper := session.LoadKeeperOf(env)
 	keeper.Discard()
 	// The random part keeps loads of other sessions off these keys.
 	cfg := load.Config{Prefix: fmt.Sprintf("load/%06x/", rand.Uint32N(1<<24)), Seed: rand.Uint64(), History: env.History}
@@ -174,7 +174,7 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	defer b.mu.Unlock()
 	b.clients, b.starting = clients, false
 	b.keeper, b.history = keeper, env.History
-	b.running = command.Of[session.Load](env.State)
+	b.running = command.Of[session.RunningLoad](env.State)
 	b.running.Store(err == nil)
 	return loadStarted{Rate: flags.rate, Clients: flags.clients, Prefix: cfg.Prefix, keys: flags.keys}, err
 }

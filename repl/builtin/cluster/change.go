@@ -88,7 +88,7 @@ var remove = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			if args[0] == command.RoleFollower && name != args[0] {
+			if args[0] == command.FollowerWord && name != args[0] {
 				err := client.ErrMemberNotFound.Withf("kv does not choose which follower to remove")
 				return nil, kverr.Advise(err, "Name the member; `members` lists them.")
 			}

@@ -111,8 +111,8 @@ func (a action) takesRoles() bool { return slices.Contains(a.from, playground.Ru
 // that was just paused is still the leader.
 func (a action) checkRoles(env *command.Env, name string, args []string) error {
 	leader, _ := env.Playground.Describe(env.Playground.Leader()) // no state without a leader
-	wrongLeader := slices.Contains(args, command.RoleLeader) && !slices.Contains(a.from, leader.State)
-	if a.takesRoles() || (!wrongLeader && !slices.Contains(args, command.RoleFollower)) {
+	wrongLeader := slices.Contains(args, command.LeaderWord) && !slices.Contains(a.from, leader.State)
+	if a.takesRoles() || (!wrongLeader && !slices.Contains(args, command.FollowerWord)) {
 		return nil
 	}
 	return fmt.Errorf("%w, or write `%s all`", errNoRole, name)

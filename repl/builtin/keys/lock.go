@@ -28,7 +28,7 @@ var lock = &command.Command{
 		"If kv must then end a child in the program's process group, the command fails.",
 	Example:      "lock jobs/report -run 'echo $KV_LOCK_TOKEN'",
 	MoreExamples: []string{"lock deploy -ttl 30s", "lock jobs/backup -wait 0 -- ./backup.sh --full"},
-	Translate:    noEmptyProgram,
+	Translate:    programAfterDashes,
 	New: func(f *flag.FlagSet) command.Run {
 		ttl := 10 * time.Second
 		command.Value(f, &ttl, "ttl", "lose the lock after `TIME` without contact to the cluster (default 10s)", command.Seconds)

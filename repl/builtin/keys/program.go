@@ -48,10 +48,15 @@ func (p *program) String() string { return p.line }
 func (p *program) given() bool { return p.line != "" || p.args != nil }
 
 // programAfterDashes is the translation of `NAME -- PROGRAM ARGUMENT…`, for a command with one argument and a
-// programFlag. A -- before NAME only ends the flags.
+// programFlag. A -- before NAME only ends the flags. It refuses a missing program, as from
+// `lock nightly -- $UNSET`, which would hold the lock for ever.
 func programAfterDashes(f *flag.FlagSet) func(*command.Call) error {
 	p := f.Lookup("run").Value.(*program)
 	return func(c *command.Call) error {
+		endsWithDashes := len(c.Args) == 1 && c.Args[0] != "--" && c.Words[len(c.Words)-1] == "--"
+		if endsWithDashes && !command.Given(f, "run") {
+			return command.Misuse("the command after -- is empty")
+		}
 		if len(c.Args) < 2 {
 			return nil
 		}
@@ -71,19 +76,6 @@ func programAfterDashes(f *flag.FlagSet) func(*command.Call) error {
 		}
 		p.args, c.Args = slices.Clone(words), c.Args[:1]
 		return nil
-	}
-}
-
-// noEmptyProgram is programAfterDashes for a command that must not run if the program after -- is missing, as from
-// `lock nightly -- $UNSET`: that would hold the lock for ever.
-func noEmptyProgram(f *flag.FlagSet) func(*command.Call) error {
-	translate := programAfterDashes(f)
-	return func(c *command.Call) error {
-		endsWithDashes := len(c.Args) == 1 && c.Args[0] != "--" && c.Words[len(c.Words)-1] == "--"
-		if endsWithDashes && !command.Given(f, "run") {
-			return command.Misuse("the command after -- is empty")
-		}
-		return translate(c)
 	}
 }
 

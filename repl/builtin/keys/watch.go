@@ -30,7 +30,7 @@ var watch = &command.Command{
 		"watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'",
 		"watch config/ -- systemctl reload app",
 	},
-	Translate: noEmptyProgram,
+	Translate: programAfterDashes,
 	New: func(f *flag.FlagSet) command.Run {
 		var from, count uint64
 		command.Value(f, &from, "from-rev", "start with the changes of revision `REV`", command.Uint)

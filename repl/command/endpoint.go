@@ -10,24 +10,24 @@ import (
 	"kv/internal/dial"
 )
 
-// rosterPlace is an address of which a person may have left out the host or the port.
-type rosterPlace struct {
+// endpoint is an address of which a person may have left out the host or the port.
+type endpoint struct {
 	host, port string // "" if left out
 	address    string // HOST:PORT, completed as `join` does
 }
 
-// placeOf reads a word such as 127.0.0.1:8081, http://db2:8080, 8081 or 10.0.0.2. A host without a dot is no place,
+// endpointOf reads a word such as 127.0.0.1:8081, http://db2:8080, 8081 or 10.0.0.2. A host without a dot is no endpoint,
 // apart from localhost: it looks like a name, and names must not cost a request.
-func placeOf(word string) (p rosterPlace, ok bool) {
+func endpointOf(word string) (p endpoint, ok bool) {
 	p.address = dial.Address(word)
 	host, port, err := net.SplitHostPort(p.address)
 	if err != nil {
-		return rosterPlace{}, false
+		return endpoint{}, false
 	}
 	_, err = strconv.ParseUint(port, 10, 16)
 	switch {
 	case err != nil:
-		return rosterPlace{}, false
+		return endpoint{}, false
 	case word == port || word == ":"+port:
 		p.port = port
 	case strings.HasSuffix(strings.TrimSuffix(word, "/"), ":"+port) && host != word:
@@ -35,13 +35,13 @@ func placeOf(word string) (p rosterPlace, ok bool) {
 	case strings.ContainsAny(word, ".:") || word == "localhost":
 		p.host = host
 	default:
-		return rosterPlace{}, false
+		return endpoint{}, false
 	}
 	return p, true
 }
 
-// among returns the names of the members whose client address or Raft address fits the place.
-func (p rosterPlace) among(members []client.Member) (names []string) {
+// among returns the names of the members whose client address or Raft address fits the endpoint.
+func (p endpoint) among(members []client.Member) (names []string) {
 	for _, m := range members {
 		if p.fits(m.KVAddress) || p.fits(m.RaftAddress) {
 			names = append(names, m.Name)
@@ -50,7 +50,7 @@ func (p rosterPlace) among(members []client.Member) (names []string) {
 	return names
 }
 
-func (p rosterPlace) fits(address string) bool {
+func (p endpoint) fits(address string) bool {
 	host, port, err := net.SplitHostPort(dial.Address(address)) // etcd has URLs
 	sameHost := p.host == "" || canonical(p.host) == canonical(host)
 	return err == nil && sameHost && (p.port == "" || p.port == port)

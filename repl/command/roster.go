@@ -2,10 +2,12 @@ package command
 
 import (
 	"context"
+	"flag"
 	"slices"
 	"time"
 
 	"kv/client"
+	"kv/internal/dial"
 	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/kverr"
@@ -16,8 +18,8 @@ import (
 
 // The words that stand for a member by its role.
 const (
-	RoleLeader   = "leader"
-	RoleFollower = "follower"
+	LeaderWord   = "leader"
+	FollowerWord = "follower"
 )
 
 // MemberHelp says which words Find takes, for the manual page of a command.
@@ -28,7 +30,7 @@ const MemberHelp = "a name, an address, a port, `leader` or `follower`"
 type Roster struct {
 	Playground *playground.Cluster
 	Client     *client.Client
-	// Patient: a role in the playground waits for an election; see command.Env.Patient.
+	// Patient: a role in the playground waits for an election; see Env.Patient.
 	Patient bool
 }
 
@@ -45,7 +47,7 @@ func (c Roster) Find(ctx context.Context, given ...string) ([]string, error) {
 	// Followers come last, because they must differ from the members that the other words stand for.
 	for _, followers := range []bool{false, true} {
 		for i, word := range given {
-			if (word == RoleFollower) != followers || IsMemberName(word) {
+			if (word == FollowerWord) != followers || isMemberName(word) {
 				continue
 			}
 			name, err := c.find(ctx, word, names)
@@ -58,14 +60,14 @@ func (c Roster) Find(ctx context.Context, given ...string) ([]string, error) {
 	return names, nil
 }
 
-// IsMemberName reports whether a word can only be a name: it is no role, and does not look like an address or a port.
-func IsMemberName(word string) bool {
-	_, isPlace := placeOf(word)
-	return !isPlace && !IsRole(word)
+// isMemberName reports whether a word can only be a name: it is no role, and does not look like an address or a port.
+func isMemberName(word string) bool {
+	_, isEndpoint := endpointOf(word)
+	return !isEndpoint && !IsRole(word)
 }
 
 // IsRole reports whether a word stands for a role, unless a member has that name.
-func IsRole(word string) bool { return word == RoleLeader || word == RoleFollower }
+func IsRole(word string) bool { return word == LeaderWord || word == FollowerWord }
 
 // find returns the name for one word. taken are the members that `follower` must not stand for.
 func (c Roster) find(ctx context.Context, word string, taken []string) (name string, err error) {
@@ -91,14 +93,14 @@ func (c Roster) findNode(word string, taken []string) (string, error) {
 		}
 		all = append(all, client.Member{Name: n.Name, KVAddress: n.KVAddress, RaftAddress: n.RaftAddress})
 	}
-	if p, isPlace := placeOf(word); isPlace {
+	if p, isEndpoint := endpointOf(word); isEndpoint {
 		return only(word, p.among(all))
 	}
 	leader := c.playgroundLeader()
 	if leader == "" {
 		return "", kverr.Advise(kverr.ErrNoLeader.Withf("there is no leader now"), "Name a node; `nodes` lists them.")
 	}
-	if word == RoleLeader {
+	if word == LeaderWord {
 		return leader, nil
 	}
 	for _, n := range c.Playground.Nodes() {
@@ -130,7 +132,7 @@ func (c Roster) findMember(ctx context.Context, word string, taken []string) (st
 	if slices.Contains(m.Names(), word) {
 		return word, nil
 	}
-	if p, isPlace := placeOf(word); isPlace {
+	if p, isEndpoint := endpointOf(word); isEndpoint {
 		name, failed := c.memberAt(ctx, word, p, m)
 		if name == "" && failed == nil {
 			return "", err
@@ -144,14 +146,14 @@ func (c Roster) findMember(ctx context.Context, word string, taken []string) (st
 	if !m.FromLeader || leader.Name == "" {
 		leader, err = c.Client.Leader(ctx) // it waits for an election
 	}
-	if err != nil || word == RoleLeader {
+	if err != nil || word == LeaderWord {
 		return leader.Name, err
 	}
 	return c.follower(ctx, m, append(slices.Clone(taken), leader.Name))
 }
 
-// memberAt returns the member at a place, "" if there is none. m is empty if the cluster has not answered.
-func (c Roster) memberAt(ctx context.Context, word string, p rosterPlace, m client.Membership) (string, error) {
+// memberAt returns the member at an endpoint, "" if there is none. m is empty if the cluster has not answered.
+func (c Roster) memberAt(ctx context.Context, word string, p endpoint, m client.Membership) (string, error) {
 	var all []client.Member
 	for _, one := range m.Members {
 		all = append(all, one.Member)
@@ -209,4 +211,45 @@ func (c Roster) status(ctx context.Context, node string) (client.Status, error) 
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	return c.Client.Status(ctx, node)
+}
+
+// findMember lets the flag -at, and a first argument of the type MEMBER, be any word that a Roster finds. Run
+// then gets a name or a client address. A command that writes finds its argument itself, because it may refuse a word.
+func (c *Command) findMember(f *flag.FlagSet, call *Call) {
+	params, at := c.signature(), f.Lookup("at")
+	switch {
+	case at != nil && takesMemberValue(at) && needsFinding(at.Value.String()):
+		call.Run = withMember(call.Run, at.Value.String(), func(name string, _ []string) error {
+			return at.Value.Set(name)
+		})
+	case len(call.Args) > 0 && params[0].Name == Member && !c.Writes && needsFinding(call.Args[0]):
+		call.Run = withMember(call.Run, call.Args[0], func(name string, args []string) error {
+			args[0] = name
+			return nil
+		})
+	}
+}
+
+func takesMemberValue(f *flag.Flag) bool { return f.Usage == Hidden || accepted(f) == Member }
+
+// needsFinding reports whether the client may not know a word. It knows names, and asks whoever answers at HOST:PORT.
+func needsFinding(word string) bool {
+	return NodeOf(word) != word || (!isMemberName(word) && dial.Address(word) != word)
+}
+
+// withMember returns a function that finds the member for a word, hands its name to set, and then calls run.
+func withMember(run Run, word string, set func(name string, args []string) error) Run {
+	return func(ctx context.Context, env *Env, args []string) (any, error) {
+		cluster := Roster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
+		names, err := cluster.Find(ctx, word)
+		if err != nil {
+			return nil, err
+		}
+		args = slices.Clone(args)
+		err = set(names[0], args)
+		if err != nil {
+			return nil, err
+		}
+		return run(ctx, env, args)
+	}
 }

@@ -2,27 +2,31 @@ package session
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"kv/repl/check"
 	"kv/repl/command"
 )
 
-// Keeper lets a load and its history outlast the session that has started the load. Package kvtest has a session for
-// each call, and one Keeper for all of them. It is safe for concurrent use. A nil Keeper has no load.
-type Keeper struct {
+// RunningLoad is true while the command `load` runs a load. It is a value of a command.State.
+type RunningLoad struct{ atomic.Bool }
+
+// LoadKeeper lets a load and its history outlast the session that has started the load. Package kvtest has a session
+// for each call, and one LoadKeeper for all of them. It is safe for concurrent use. A nil LoadKeeper has no load.
+type LoadKeeper struct {
 	mu      sync.Mutex     // guards what follows
 	load    command.Closer // it may have been stopped; nil if there is none
 	history *check.History
 }
 
-// attached is the value of a command.State that has the session's Keeper.
-type attached struct{ keeper *Keeper }
+// attached is the value of a command.State that has the session's LoadKeeper.
+type attached struct{ keeper *LoadKeeper }
 
-// KeeperOf returns the Keeper of a session, or nil if its load ends with the session.
-func KeeperOf(env *command.Env) *Keeper { return command.Of[attached](env.State).keeper }
+// LoadKeeperOf returns the LoadKeeper of a session, or nil if its load ends with the session.
+func LoadKeeperOf(env *command.Env) *LoadKeeper { return command.Of[attached](env.State).keeper }
 
 // Attach gives a new session the load that is kept, and the history of that load.
-func (k *Keeper) Attach(env *command.Env) {
+func (k *LoadKeeper) Attach(env *command.Env) {
 	command.Of[attached](env.State).keeper = k
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -32,7 +36,7 @@ func (k *Keeper) Attach(env *command.Env) {
 }
 
 // Load returns the load that is kept, or nil.
-func (k *Keeper) Load() command.Closer {
+func (k *LoadKeeper) Load() command.Closer {
 	if k == nil {
 		return nil
 	}
@@ -42,7 +46,7 @@ func (k *Keeper) Load() command.Closer {
 }
 
 // Keep takes over a load. It ends the load that was kept before, and returns the history of that one, or nil.
-func (k *Keeper) Keep(load command.Closer, history *check.History) (former *check.History) {
+func (k *LoadKeeper) Keep(load command.Closer, history *check.History) (former *check.History) {
 	k.mu.Lock()
 	replaced, former := k.load, k.history
 	k.load, k.history = load, history
@@ -54,7 +58,7 @@ func (k *Keeper) Keep(load command.Closer, history *check.History) (former *chec
 }
 
 // Discard ends the load that is kept, and empties its history.
-func (k *Keeper) Discard() {
+func (k *LoadKeeper) Discard() {
 	if k != nil {
 		k.Keep(nil, nil).Reset()
 	}

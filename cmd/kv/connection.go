@@ -46,18 +46,18 @@ type connection struct {
 	inFile  bool           // the next command is a line of the file of `kv source`
 	isUsed  bool           // a command has needed the cluster
 	isNamed bool           // a person has been told which cluster it is
-	last    lastCommand
+	last    lastResult
 	single  singleAddress
 }
 
-// lastCommand is how the last command of a session has ended. One that the person did not confirm does not count.
-type lastCommand struct {
+// lastResult is how the last command of a session has ended. One that the person did not confirm does not count.
+type lastResult struct {
 	format print.Format // of its -o, "" if it had none
 	err    error
 }
 
 // Observe implements session.Observer.
-func (l *lastCommand) Observe(ctx context.Context, c *session.Command) context.Context {
+func (l *lastResult) Observe(ctx context.Context, c *session.Command) context.Context {
 	c.OnEnd(func(r session.Result) {
 		if c.Asked || r.Declined {
 			return

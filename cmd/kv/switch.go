@@ -40,7 +40,7 @@ type switcher struct {
 	session *script.Session // nil before attach
 	cluster target.Cluster
 	client  *client.Client
-	last    lastCommand
+	last    lastResult
 }
 
 func (s *switcher) attach(session *script.Session) {

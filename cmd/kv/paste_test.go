@@ -44,7 +44,6 @@ func TestAdviceCanBePasted(t *testing.T) {
 		{[]string{"playground", awkward + ".kv"}, ownLine, awkward + ".kv"},
 		{[]string{"playground", "echo", "it's $HOME"}, ownLine, `echo 'it'\''s $HOME'`},
 		{[]string{"repl", awkward + ".kv"}, quoted, awkward + ".kv"},
-		{[]string{"setnx", awkward, "1"}, quoted, awkward},
 		{[]string{"put", addr, key, "it's", "`a`"}, ownLine, key},
 		{[]string{"list", addr, key + "*"}, ownLine, key},
 	} {

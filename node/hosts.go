@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node/storage"
 )
 
@@ -21,7 +21,7 @@ const maxHost = 253
 // extraHostsFile has Config.ExtraHosts of the last start, one per line.
 const extraHostsFile = "extra-hosts"
 
-var hostName = regexp.MustCompile(`^(\*\.)?[a-zA-Z0-9_-]{1,63}(\.[a-zA-Z0-9_-]{1,63})*$`)
+var hostName = words.Regexp(`^(\*\.)?[a-zA-Z0-9_-]{1,63}(\.[a-zA-Z0-9_-]{1,63})*$`)
 
 func validExtraHost(host string) error {
 	if h := certifiedHost(host); net.ParseIP(h) == nil && (len(h) > maxHost || !hostName.MatchString(h)) {

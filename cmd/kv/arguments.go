@@ -5,10 +5,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 )
 
@@ -76,7 +76,7 @@ func commonFlags(f *flag.FlagSet) {
 	new(connection).flags(f)
 }
 
-var addressLike = regexp.MustCompile(`^([^-]\S*)?:\d+/?$`)
+var addressLike = words.Regexp(`^([^-]\S*)?:\d+/?$`)
 
 func isScript(word string) bool { return !strings.HasPrefix(word, "-") && filepath.Ext(word) == ".kv" }
 

@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -66,7 +65,7 @@ var environment = map[string]string{
 const rejoinHint = "KV_REJOIN_HINT"
 
 // serviceLink matches what Kubernetes and Docker put into NAME_PORT for a Service or a link called NAME.
-var serviceLink = regexp.MustCompile(`^(tcp|udp|sctp)://`)
+var serviceLink = words.Regexp(`^(tcp|udp|sctp)://`)
 
 func (s streams) node() *command.Command {
 	return &command.Command{

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"regexp"
 
+	"kv/internal/words"
 	"kv/repl/print"
 )
 
@@ -44,12 +44,12 @@ func withPriorities(w io.Writer) io.Writer {
 type journalLog struct{ to io.Writer }
 
 // levelField matches the level of a record, in text and in JSON. Only the time comes before it.
-var levelField = regexp.MustCompile(`level(?:=|":")(\w+)`)
+var levelField = words.Regexp(`level(?:=|":")(\w+)`)
 
 // Write implements io.Writer.
 func (j journalLog) Write(record []byte) (int, error) {
 	var level slog.Level
-	if field := levelField.FindSubmatch(record); field != nil {
+	if field := levelField().FindSubmatch(record); field != nil {
 		_ = level.UnmarshalText(field[1]) // the handler has written it
 	}
 	_, err := io.WriteString(j.to, print.JournalPrefix(j.to, level)+string(record))

@@ -3,11 +3,11 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"kv/internal/words"
+	"kv/repl"
 	"kv/repl/command"
 )
 
@@ -24,6 +24,9 @@ func (s streams) typedAs() string {
 // typedProgram returns the results of typedAs and typed. Under `go run`, it is sure of a person only if it has read the
 // command lines of go and of the parent of go.
 func (s streams) typedProgram() (program string, isSure bool) {
+	if !repl.Terminal(s.in, s.out) {
+		return "", false
+	}
 	parent := os.Getppid()
 	line := commandLineOf(parent)
 	if s.isTerminalOf(os.Getpid()) && !isScripted(line, startedDirectly()) {
@@ -56,7 +59,7 @@ const quotedText = `"(\\.|[^"\\\n])*"|\B'[^'\n]*'`
 
 // suggestion matches a whole command that a message suggests: in backquotes, or on a line of its own. It also matches
 // quotedText, so that nothing in that text counts as a command.
-var suggestion = regexp.MustCompile("(?m)" + quotedText + "|^  kv .*|\\B`(" + quotedText + "|[^`])*`")
+var suggestion = words.Regexp("(?m)" + quotedText + "|^  kv .*|\\B`(" + quotedText + "|[^`])*`")
 
 // startingWith returns a print.Printer.Reword that puts program in the place of kv.
 func startingWith(program string) func(string) string {
@@ -81,5 +84,5 @@ func rewording(beginnings map[string]string) func(string) string {
 		}
 		return match
 	}
-	return func(message string) string { return suggestion.ReplaceAllStringFunc(message, reword) }
+	return func(message string) string { return suggestion().ReplaceAllStringFunc(message, reword) }
 }

@@ -4,15 +4,16 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
-	"regexp"
 	"strings"
+
+	"kv/internal/words"
 )
 
 var (
-	hostName   = regexp.MustCompile(`^[\w.-]+$`)
-	portNumber = regexp.MustCompile(`^\d+$`)
+	hostName   = words.Regexp(`^[\w.-]+$`)
+	portNumber = words.Regexp(`^\d+$`)
 	// escapedZone is the beginning of the zone of an IPv6 address as a URL has it (RFC 6874).
-	escapedZone = regexp.MustCompile(`%25([a-zA-Z])`)
+	escapedZone = words.Regexp(`%25([a-zA-Z])`)
 )
 
 // Address returns HOST:PORT for the ways in which people write a client address: http://localhost:8081, :8081, 8081,

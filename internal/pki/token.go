@@ -4,11 +4,11 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"errors"
-	"regexp"
 	"strings"
 	"time"
 
 	"kv/internal/textfile"
+	"kv/internal/words"
 	"kv/proto/kverr"
 )
 
@@ -30,7 +30,7 @@ func NewToken(kind Kind, ca *x509.Certificate) Token {
 // Text returns the token with its secret.
 func (t Token) Text() string { return "kv" + string(t.Kind[0]) + "1." + t.CA + "." + t.Secret }
 
-var tokenPattern = regexp.MustCompile(`^kv([mu])1\.([0-9a-f]{32})\.([A-Z2-7]{26,})$`)
+var tokenPattern = words.Regexp(`^kv([mu])1\.([0-9a-f]{32})\.([A-Z2-7]{26,})$`)
 
 // ParseToken reads the text of a token of a kind. Errors: ErrInvalidToken, which never quotes the text.
 func ParseToken(text string, kind Kind) (Token, error) {

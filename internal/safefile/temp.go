@@ -8,8 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // A process that is killed cannot remove its temporary files, so the next process does. A process holds a lock on each
@@ -95,7 +96,7 @@ func createTemp(dir, prefix string, create func(path string) (*os.File, error)) 
 }
 
 // tempSuffix matches what createTemp appends to a prefix.
-var tempSuffix = regexp.MustCompile(`^[A-Z2-7]{16}\.tmp$`)
+var tempSuffix = words.Regexp(`^[A-Z2-7]{16}\.tmp$`)
 
 // removeLeftovers removes what dead processes of this user have left in dir, which ends with a separator. It ignores
 // errors: a leftover only takes space.

@@ -2,16 +2,20 @@ package words
 
 import (
 	"fmt"
-	"regexp"
 	"runtime"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// plainWord matches a word that sh, bash, zsh and fish read as it is. At the beginning of a word, zsh gives a meaning
+// isPlain reports whether sh, bash, zsh and fish read a word as it is. At the beginning of a word, zsh gives a meaning
 // to =, and fish to %.
-var plainWord = regexp.MustCompile(`^[\pL\pN_@+:,./-][\pL\pN_@%+=:,./-]*$`)
+func isPlain(word string) bool {
+	isSpecial := func(r rune) bool {
+		return !unicode.In(r, unicode.L, unicode.N) && !strings.ContainsRune("_@%+=:,./-", r)
+	}
+	return word != "" && word[0] != '=' && word[0] != '%' && !strings.ContainsFunc(word, isSpecial)
+}
 
 // ShellWord returns a text as one argument for sh, bash, zsh and fish, in quotes if it needs them. Apart from newlines,
 // the result has only characters that a terminal shows, so a person can copy it. No argument can have a zero byte.
@@ -21,7 +25,7 @@ func ShellWord(text string) string {
 	if runtime.GOOS == "windows" {
 		return windowsWord(text)
 	}
-	if plainWord.MatchString(text) {
+	if isPlain(text) {
 		return text
 	}
 	var b strings.Builder
@@ -50,9 +54,9 @@ func ShellWord(text string) string {
 
 var (
 	// plainOnWindows matches a word that cmd.exe and PowerShell read as it is.
-	plainOnWindows = regexp.MustCompile(`^[\pL\pN_+:./\\-][\pL\pN_@+=:./\\~-]*$`)
+	plainOnWindows = Regexp(`^[\pL\pN_+:./\\-][\pL\pN_@+=:./\\~-]*$`)
 	// beforeQuote matches the backslashes that a program would take for escapes.
-	beforeQuote = regexp.MustCompile(`(\\+)("|$)`)
+	beforeQuote = Regexp(`(\\+)("|$)`)
 )
 
 // windowsWord uses double quotes, because cmd.exe knows no others. No form keeps %NAME% and $NAME in both shells.

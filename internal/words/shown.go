@@ -1,7 +1,6 @@
 package words
 
 import (
-	"regexp"
 	"unicode"
 	"unicode/utf8"
 )
@@ -28,7 +27,7 @@ func Shown(text string) int {
 }
 
 // countryOfFlag matches the tag characters that make a black flag that of England, Scotland or Wales.
-var countryOfFlag = regexp.MustCompile(`^\x{e0067}\x{e0062}[\x{e0061}-\x{e007a}]{3}\x{e007f}`)
+var countryOfFlag = Regexp(`^\x{e0067}\x{e0062}[\x{e0061}-\x{e007a}]{3}\x{e007f}`)
 
 // joins reports whether a joiner has a meaning after a character, as in emoji, Persian and Hindi. After an ordinary
 // letter it would be invisible.

@@ -5,6 +5,7 @@ import (
 	"container/list"
 	"hash/crc32"
 	"slices"
+	"sync"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -237,7 +238,7 @@ func (ss *session) message() *kvv1.SnapshotSession {
 
 // responseField returns the field of SessionResult for responses of a type.
 func responseField(response protoreflect.MessageDescriptor) protoreflect.FieldDescriptor {
-	fields := sessionResponses.Fields()
+	fields := sessionResponses().Fields()
 	i := 0
 	for fields.Get(i).Message() != response {
 		i++
@@ -245,7 +246,9 @@ func responseField(response protoreflect.MessageDescriptor) protoreflect.FieldDe
 	return fields.Get(i)
 }
 
-var sessionResponses = new(kvv1.SessionResult).ProtoReflect().Descriptor().Oneofs().ByName("response")
+var sessionResponses = sync.OnceValue(func() protoreflect.OneofDescriptor {
+	return new(kvv1.SessionResult).ProtoReflect().Descriptor().Oneofs().ByName("response")
+})
 
 // sessionOf is the inverse of message. It returns false if the state machine cannot have
 // written the message.
@@ -261,7 +264,7 @@ func sessionOf(m *kvv1.SnapshotSession) (*session, bool) {
 		}
 		next = r.GetSequence() + 1
 		k := keptResult{sequence: r.GetSequence(), request: r.GetRequestHash(), Result: Result{Revision: r.GetRevision(), Err: resultErrors[r.GetError()]}}
-		if field := r.ProtoReflect().WhichOneof(sessionResponses); field != nil {
+		if field := r.ProtoReflect().WhichOneof(sessionResponses()); field != nil {
 			k.Response = r.ProtoReflect().Get(field).Message().Interface()
 		}
 		k.size = resultSize(k.Result)

@@ -2,7 +2,8 @@ package transport
 
 import (
 	"crypto/tls"
-	"regexp"
+
+	"kv/internal/words"
 )
 
 // This file lets a member of a secured cluster say whom it calls, in the first message of TLS.
@@ -13,7 +14,7 @@ import (
 // prefix begins an entry among the protocols that a client offers (ALPN). It is never negotiated.
 const prefix = "kv-for/"
 
-var entry = regexp.MustCompile(`^` + prefix + `([\w.-]{1,64})/([\w.@-]{1,128})$`)
+var entry = words.Regexp(`^` + prefix + `([\w.-]{1,64})/([\w.@-]{1,128})$`)
 
 // AddressHello makes the handshakes of a client name its cluster, and the server ID that it expects.
 func AddressHello(cfg *tls.Config, cluster, serverID string) {

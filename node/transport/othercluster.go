@@ -2,9 +2,10 @@ package transport
 
 import (
 	"crypto/tls"
-	"regexp"
 	"strings"
 	"time"
+
+	"kv/internal/words"
 )
 
 // otherCluster is a call of another cluster for a member with this node's name. There are such calls if this node was that
@@ -19,7 +20,7 @@ type otherCluster struct {
 const otherClusterMemory = time.Minute
 
 // notInName matches the characters that neither the name of a member nor the ID of a cluster has.
-var notInName = regexp.MustCompile(`[^\w.-]`)
+var notInName = words.Regexp(`[^\w.-]`)
 
 // asName makes a name or an ID that a stranger has sent safe to show. A real name or ID stays as it is.
 func asName(text string) string {

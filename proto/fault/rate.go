@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Rate is a bandwidth in bits a second.
@@ -20,14 +21,16 @@ const (
 
 var (
 	// rateForm has a number, a prefix, and a unit.
-	rateForm = regexp.MustCompile(`^(\d+\.?\d*|\.\d+) ?(?i:([kmg]i?)?(bits?|bytes?|b)(?:/s|/sec|ps)?)$`)
+	rateForm = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^(\d+\.?\d*|\.\d+) ?(?i:([kmg]i?)?(bits?|bytes?|b)(?:/s|/sec|ps)?)$`)
+	})
 	prefixes = map[string]float64{"": 1, "k": 1e3, "m": 1e6, "g": 1e9, "ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30}
 )
 
 // ParseRate parses a rate from MinRate to MaxRate, such as 5mbit, 5Mbit/s, 5Mbps or 600KB/s. A single b is a bit,
 // and B a byte.
 func ParseRate(text string) (Rate, error) {
-	parts := rateForm.FindStringSubmatch(text)
+	parts := rateForm().FindStringSubmatch(text)
 	if parts == nil {
 		return 0, errors.New("not a rate such as 5Mbit/s or 600KB/s")
 	}

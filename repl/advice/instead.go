@@ -3,10 +3,10 @@ package advice
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/syntax"
 )
@@ -115,11 +115,11 @@ func restOfLine(source, statement string) string {
 }
 
 var (
-	commandName = regexp.MustCompile(`^[a-zA-Z-]+$`)
-	flagWord    = regexp.MustCompile(`^--?[a-zA-Z]`)
-	address     = regexp.MustCompile(`^[^\s/]*:\d{4,5}$`) // but not a key such as user:1, or a URL
+	commandName = words.Regexp(`^[a-zA-Z-]+$`)
+	flagWord    = words.Regexp(`^--?[a-zA-Z]`)
+	address     = words.Regexp(`^[^\s/]*:\d{4,5}$`) // but not a key such as user:1, or a URL
 	// afterValue matches the beginning of a flag, a pipe or a redirection.
-	afterValue = regexp.MustCompile(`\s+(--?[a-zA-Z]|[|>])`)
+	afterValue = words.Regexp(`\s+(--?[a-zA-Z]|[|>])`)
 )
 
 // quotedLine returns a statement with quotes around all that was typed in the place of its VALUE or BLOCK; "" if it
@@ -158,7 +158,7 @@ func (l *Line) quotedLine(st syntax.Statement, rest string, whole bool) string {
 
 // cutValue cuts a text before its first flag, pipe or redirection outside quotes.
 func cutValue(text string) (value, after string) {
-	for _, at := range afterValue.FindAllStringIndex(text, mostWords) {
+	for _, at := range afterValue().FindAllStringIndex(text, mostWords) {
 		if _, err := syntax.Parse(text[:at[0]]); err == nil {
 			return text[:at[0]], text[at[0]:]
 		}

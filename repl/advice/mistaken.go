@@ -3,11 +3,11 @@ package advice
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/syntax"
 )
@@ -42,7 +42,7 @@ func (l *Line) literally() string {
 }
 
 // verbAndFile matches two arguments such as `verify all.kv`.
-var verbAndFile = regexp.MustCompile(`^[a-z]+ \S*[^/]\.(kv|json|env|ya?ml|csv)$`)
+var verbAndFile = words.Regexp(`^[a-z]+ \S*[^/]\.(kv|json|env|ya?ml|csv)$`)
 
 // checkOverwrite implements command.Command.Overwrites.
 func (l *Line) checkOverwrite() error {
@@ -120,7 +120,7 @@ func (l *Line) withoutStars() (line string, ok bool) {
 }
 
 // unquotedJSON matches what the shell of the operating system makes of {"a":1}.
-var unquotedJSON = regexp.MustCompile(`^\[?\{\w+:[^"]*\}\]?$`)
+var unquotedJSON = words.Regexp(`^\[?\{\w+:[^"]*\}\]?$`)
 
 // doubtArguments is checkLoss for the arguments of kv. Another shell has removed their quotes, so they may well be
 // meant as they are. Therefore kv asks a person who has typed them, and otherwise only remarks.

@@ -3,9 +3,10 @@ package command
 import (
 	"cmp"
 	"flag"
-	"regexp"
 	"slices"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // SplitFlags returns the flags in words that f has, with their values. others are the remaining words in their order,
@@ -33,7 +34,7 @@ func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
 }
 
 // passwordInURL matches the :secret@ of http://root:secret@db1.
-var passwordInURL = regexp.MustCompile(`:[^:/@]+@`)
+var passwordInURL = words.Regexp(`:[^:/@]+@`)
 
 // KVLine returns the line for sh that runs kv with arguments. PASSWORD stands in the place of each password.
 func KVLine(args ...string) string {

@@ -1,16 +1,17 @@
 package command
 
 import (
-	"regexp"
 	"slices"
+
+	"kv/internal/words"
 )
 
-var nodeName = regexp.MustCompile(`^n[1-9]$`)
+var nodeName = words.Regexp(`^n[1-9]$`)
 
 // IsNodeName reports whether a node of a playground can have a name.
 func IsNodeName(name string) bool { return nodeName.MatchString(name) }
 
-var courseName = regexp.MustCompile(`^(?:N|(?i:[sp]|server|node|peer))([1-9])$`)
+var courseName = words.Regexp(`^(?:N|(?i:[sp]|server|node|peer))([1-9])$`)
 
 // NodeOf returns the node of a playground for a name that courses use, such as n1 for S1. It returns any other word as
 // it is.

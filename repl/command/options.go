@@ -4,11 +4,12 @@ import (
 	"errors"
 	"flag"
 	"math/bits"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"kv/internal/words"
 )
 
 // Value defines a flag whose value parse reads into to. The name of the value stands in backquotes
@@ -109,4 +110,4 @@ func Seconds(text string) (time.Duration, error) {
 	return Duration(text)
 }
 
-var bareNumber = regexp.MustCompile(`^\d+(\.\d+)?$`)
+var bareNumber = words.Regexp(`^\d+(\.\d+)?$`)

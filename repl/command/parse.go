@@ -3,10 +3,11 @@ package command
 import (
 	"errors"
 	"flag"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // Parsed is a valid command in the one form that all ways to write it share. Do not change it.
@@ -118,7 +119,7 @@ func setFlags(f *flag.FlagSet, words []string, early bool, written map[string]st
 
 // flagPattern matches a flag. Other words that begin with a dash are arguments, such as -5 and "- item";
 // so is "-", unless it was defined.
-var flagPattern = regexp.MustCompile(`^--?[a-zA-Z][-\w]*(=|$)`)
+var flagPattern = words.Regexp(`^--?[a-zA-Z][-\w]*(=|$)`)
 
 // isFlag reports whether a word is a flag.
 func isFlag(f *flag.FlagSet, word string) bool {

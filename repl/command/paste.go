@@ -1,7 +1,6 @@
 package command
 
 import (
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -36,7 +35,7 @@ func PasteWord(word string) string {
 }
 
 // needsDashes matches the arguments that need "--" before them: what looks like a flag, or like a wildcard.
-var needsDashes = regexp.MustCompile(`^--?([a-zA-Z]|$)|^[^*?]*\*+$`)
+var needsDashes = words.Regexp(`^--?([a-zA-Z]|$)|^[^*?]*\*+$`)
 
 // PasteLine returns a command with flags. command is its name, followed by its arguments. start is Env.LineStart:
 // unless it is empty, the line is for sh alone.

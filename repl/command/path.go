@@ -7,12 +7,13 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // beginsURL matches the scheme of a URL. A single letter is a drive of Windows.
-var beginsURL = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9+.-]+://`)
+var beginsURL = words.Regexp(`^[a-zA-Z][a-zA-Z0-9+.-]+://`)
 
 // Path returns the path that a person means by a word. It replaces a leading ~ or ~USER by the home directory, which
 // no other shell has done at kv's prompt, in its scripts, or in a word such as -dir=~/backups. It refuses a URL, which

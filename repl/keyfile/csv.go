@@ -5,9 +5,10 @@ import (
 	"encoding/csv"
 	"errors"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // header is the row of a table that names its columns. It also tells how the other rows are written.
@@ -25,7 +26,7 @@ type header struct {
 }
 
 // separatorHint is a first line that tells Excel the separator.
-var separatorHint = regexp.MustCompile(`^"?sep=.?"?$`)
+var separatorHint = words.Regexp(`^"?sep=.?"?$`)
 
 // findHeader returns the first line with a column for keys and one for values or, with a keyField, with that column.
 func findHeader(head []byte, keyField string) (h header, found bool) {
@@ -68,9 +69,10 @@ func (h *header) chooseKey() bool {
 
 var (
 	// keyTitle matches other usual names of the column of keys.
-	keyTitle = regexp.MustCompile(`^(parameter|param|setting|property|variable|option|attribute|field|path|config)s?([ _-]?(name|key))?$`)
+	keyTitle = words.Regexp(`^(parameter|param|setting|property|variable|option|attribute|field|path|config)s?` +
+		`([ _-]?(name|key))?$`)
 	// plainTitle matches what may name any column.
-	plainTitle = regexp.MustCompile(`^[\pL\pN _.-]+$`)
+	plainTitle = words.Regexp(`^[\pL\pN _.-]+$`)
 )
 
 // chooseOtherKey chooses the column "value", and one that keyTitle matches or the only other one, if that comes first.

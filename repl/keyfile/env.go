@@ -4,10 +4,10 @@ import (
 	"bufio"
 	"errors"
 	"io"
-	"regexp"
 	"strings"
 
 	"kv/internal/textfile"
+	"kv/internal/words"
 )
 
 // The libraries for .env expand $x, and report neither lines nor duplicates. So this file has a parser of its own,
@@ -27,7 +27,7 @@ type envReader struct {
 }
 
 // assignment matches a line up to the equals sign.
-var assignment = regexp.MustCompile(`^[ \t]*(?:export[ \t]+)?([\pL\pN_./-]+)[ \t]*=`)
+var assignment = words.Regexp(`^[ \t]*(?:export[ \t]+)?([\pL\pN_./-]+)[ \t]*=`)
 
 func readEnv(s *source) error {
 	l := s.newLines(1)

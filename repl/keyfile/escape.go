@@ -2,13 +2,13 @@ package keyfile
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"kv/client/backup"
+	"kv/internal/words"
 )
 
 // A spreadsheet runs a cell that looks like a formula, and rewrites one that looks like a number or a date, even in
@@ -23,9 +23,10 @@ const formulaStart = "=+-@＝＋－＠"
 
 var (
 	// converted matches what a spreadsheet takes for a number, a date or a time. It is asked about text with a digit.
-	converted = regexp.MustCompile(`(?i)^(?:[\d\s.,:/%()+$€£¥-]|\de[\d+-]|\dt\d|[ap]m\b|(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6})+$`)
+	converted = words.Regexp(`(?i)^(?:[\d\s.,:/%()+$€£¥-]|\de[\d+-]|\dt\d|[ap]m\b|` +
+		`(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6})+$`)
 	// smallInteger is a number that a spreadsheet writes back as it was.
-	smallInteger = regexp.MustCompile(`^(?:0|[1-9]\d{0,10})$`)
+	smallInteger = words.Regexp(`^(?:0|[1-9]\d{0,10})$`)
 )
 
 // cellsOf returns the cells of a record, escaped where that is needed.

@@ -3,11 +3,11 @@ package keyfile
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"kv/internal/textfile"
+	"kv/internal/words"
 )
 
 // signatureBytes is how much of a file holds the magic of any foreign format.
@@ -19,7 +19,7 @@ type foreign struct {
 	extensions    []string
 	offset        int // of magic
 	magic         string
-	firstLine     *regexp.Regexp // of a text, after comments with #
+	firstLine     words.LazyRegexp // of a text, after comments with #
 }
 
 const (
@@ -46,14 +46,15 @@ var foreigners = []foreign{
 	{title: "a PDF document", magic: "%PDF-", advice: "save its table as CSV"},
 	{title: "a binary property list", magic: "bplist0", advice: "convert it with `plutil -convert json`"},
 	{
-		title: "XML or HTML", extensions: []string{".xml", ".plist", ".html"}, firstLine: regexp.MustCompile(`^<[?!\pL]`),
+		title: "XML or HTML", extensions: []string{".xml", ".plist", ".html"}, firstLine: words.Regexp(`^<[?!\pL]`),
 		advice: convertAdvice + ", as with `yq -p xml -o json`",
 	},
 	{
-		title: "HCL", extensions: []string{".hcl", ".tf", ".tfvars", ".nomad"}, firstLine: regexp.MustCompile(`^\w+( +"[^"]*")* +\{$`),
-		advice: "convert it to JSON, as with hcl2json",
+		title: "HCL", extensions: []string{".hcl", ".tf", ".tfvars", ".nomad"},
+		firstLine: words.Regexp(`^\w+( +"[^"]*")* +\{$`),
+		advice:    "convert it to JSON, as with hcl2json",
 	},
-	{title: "INI", extensions: []string{".ini"}, firstLine: regexp.MustCompile(`^;\s*[^;\s][^;]*$`), advice: iniAdvice},
+	{title: "INI", extensions: []string{".ini"}, firstLine: words.Regexp(`^;\s*[^;\s][^;]*$`), advice: iniAdvice},
 	{
 		title: "JSON5 or JSON with comments", extensions: []string{".json5", ".jsonc"},
 		advice: "convert it to JSON, as with `npx json5`",

@@ -8,12 +8,12 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"kv/client/backup"
 	"kv/internal/textfile"
+	"kv/internal/words"
 )
 
 // Format is a kind of file.
@@ -106,9 +106,9 @@ func Recognizes(name string, head []byte) bool {
 
 // How the first line of a file begins, if it is not a comment.
 var (
-	envLine  = regexp.MustCompile(`^(export[ \t]+)?[\w./-]+[ \t]*=`)
-	yamlLine = regexp.MustCompile(`^(---|%YAML|\? |("([^"\\]|\\.)*"|'[^']*'|[\w./-]+):([ \t]|$)|!!binary )`)
-	yamlItem = regexp.MustCompile(`^-([ \t]|$)`)
+	envLine  = words.Regexp(`^(export[ \t]+)?[\w./-]+[ \t]*=`)
+	yamlLine = words.Regexp(`^(---|%YAML|\? |("([^"\\]|\\.)*"|'[^']*'|[\w./-]+):([ \t]|$)|!!binary )`)
+	yamlItem = words.Regexp(`^-([ \t]|$)`)
 )
 
 // firstContent returns the first line that is neither blank nor a comment.
@@ -150,7 +150,7 @@ func sniff(head []byte, keyField string) (Format, error) {
 }
 
 // section matches the header of a table of TOML or a section of INI.
-var section = regexp.MustCompile(`^\[\[?[^\[\]{},]+\]\]?\s*([#;].*)?$`)
+var section = words.Regexp(`^\[\[?[^\[\]{},]+\]\]?\s*([#;].*)?$`)
 
 // hasSection reports whether a file begins with a section, or with assignments that one follows. A line within
 // quotes of .env is none, nor is a list of JSON such as ["a"].

@@ -1,11 +1,12 @@
 package keyfile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"kv/internal/words"
 )
 
 // Lines such as a=1 may be .env, .properties or TOML, and lines such as a: 1 may be YAML or .properties. If only the
@@ -13,11 +14,11 @@ import (
 
 var (
 	// javaEscape matches what Java writes in .properties, and hardly anyone in .env.
-	javaEscape = regexp.MustCompile(`\\([:=]|u[[:xdigit:]]{4})`)
+	javaEscape = words.Regexp(`\\([:=]|u[[:xdigit:]]{4})`)
 	// plainValue matches what is the same in .env, INI and HCL: a word, or a string without escapes and expansions.
-	plainValue = regexp.MustCompile(`^([\w.,:@/+-]*|"[^"\\$%]*")$`)
+	plainValue = words.Regexp(`^([\w.,:@/+-]*|"[^"\\$%]*")$`)
 	// tomlValue matches an array, an inline table, a string of several lines, or one with an escape that .env lacks.
-	tomlValue = regexp.MustCompile(`^(\[|\{ *[\w.-]+ *=|"""|'''|".*\\[uUbf])`)
+	tomlValue = words.Regexp(`^(\[|\{ *[\w.-]+ *=|"""|'''|".*\\[uUbf])`)
 )
 
 // rivalsOfEnv returns the likely formats in which an assignment has another key or value than in .env. A name in

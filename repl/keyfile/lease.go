@@ -1,13 +1,14 @@
 package keyfile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // expiry matches the names, in lower case, under which dumps of Redis and other stores say when a key ends.
-var expiry = regexp.MustCompile(`^(p?ttl|p?expir(e|es|y|ation))[_-]?(at|in|time|date|ms|s|secs?|seconds)?$`)
+var expiry = words.Regexp(`^(p?ttl|p?expir(e|es|y|ation))[_-]?(at|in|time|date|ms|s|secs?|seconds)?$`)
 
 // noExpiry are the values of such a name for a key that does not end.
 var noExpiry = []string{"-1", "0", "null", ""}
@@ -19,7 +20,7 @@ func isLifetime(name string) bool {
 }
 
 // sessionID matches how Consul names a session. Other files have other things in a field with that name.
-var sessionID = regexp.MustCompile(`^[[:xdigit:]]{8}\b`)
+var sessionID = words.Regexp(`^[[:xdigit:]]{8}\b`)
 
 // checkLifetime returns an error if such a field has a value, because the imported key would be permanent.
 func (s *source) checkLifetime(line int, name, value string) error {

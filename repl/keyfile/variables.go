@@ -4,22 +4,22 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"kv/client/backup"
 	"kv/internal/textfile"
+	"kv/internal/words"
 )
 
 // This file writes keys as variables: .env for shells, Node.js, Docker Compose and python-dotenv, and sh for shells
 // alone. A key is refused if one of these readers would get another value, or run it.
 
 var (
-	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	variableName = words.Regexp(`^[A-Za-z_][A-Za-z0-9_]*$`)
 	// shellVariable matches the names to which bash or zsh gives a meaning of its own. The shell refuses or changes the
 	// value, or runs a command in it, whatever the quotes. For example, zsh makes path its PATH.
-	shellVariable = regexp.MustCompile(`^(_|BASH\w*|ZSH_\w+|zsh_\w+|R?PS\d|[RS]?PROMPT\d?|PROMPT_COMMAND|` +
+	shellVariable = words.Regexp(`^(_|BASH\w*|ZSH_\w+|zsh_\w+|R?PS\d|[RS]?PROMPT\d?|PROMPT_COMMAND|` +
 		`MAILPATH|MODULE_PATH|E?[UG]ID|GROUPS|USERNAME|PPID|S?RANDOM|LINENO|HISTCMD|HISTCHARS|SHELLOPTS|` +
 		`EPOCH(SECONDS|REALTIME)|ARGC|DIRSTACK|PIPESTATUS|FUNCNAME|KEYBOARD_HACK|TTYIDLE|(READ)?NULLCMD|` +
 		`(cd|f|mail|man|module_)?path|fignore|psvar|` +
@@ -31,7 +31,7 @@ var (
 		OPTIND SAVEHIST SECONDS SHLVL TRY_BLOCK_ERROR TRY_BLOCK_INTERRUPT ZLE_RPROMPT_INDENT
 		BAUD DIRSTACKSIZE PERIOD REPORTMEMORY REPORTTIME TMOUT`)
 	// loadsCode matches the options with which Node.js runs a module.
-	loadsCode = regexp.MustCompile(`(^|[\s"])(-r|--require|--import|--(experimental.)?loader)\b`)
+	loadsCode = words.Regexp(`(^|[\s"])(-r|--require|--import|--(experimental.)?loader)\b`)
 )
 
 func refuseShell(r backup.Record) string {

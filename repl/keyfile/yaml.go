@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"sort"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"kv/internal/textfile"
+	"kv/internal/words"
 )
 
 // yamlReader walks the tree of a document. It takes the text of scalars, so `no` and `1.10` are not converted.
@@ -127,11 +127,11 @@ func lineOf(wrong error, text []byte) int {
 
 // invisible are mistakes that one does not see in a file, and that the parser does not name.
 var invisible = []struct {
-	pattern *regexp.Regexp
+	pattern words.LazyRegexp
 	what    string
 }{
-	{regexp.MustCompile(`(?m)^ *\t+ *[^\s#]`), "is indented with a tab, which YAML does not allow"},
-	{regexp.MustCompile("(?m)(^ *|:)\u00a0"), "has a no-break space in place of a space"},
+	{words.Regexp(`(?m)^ *\t+ *[^\s#]`), "is indented with a tab, which YAML does not allow"},
+	{words.Regexp("(?m)(^ *|:)\u00a0"), "has a no-break space in place of a space"},
 }
 
 // explainYAML puts an error of the parser in the form of the others.
@@ -142,7 +142,7 @@ func explainYAML(err error, text []byte) error {
 	}
 	what = errorAt(lineOf(err, text), "%s", what).Error()
 	for _, mistake := range invisible {
-		if at := mistake.pattern.FindIndex(text); at != nil {
+		if at := mistake.pattern().FindIndex(text); at != nil {
 			what += fmt.Sprintf("; line %d %s", 1+bytes.Count(text[:at[0]], []byte("\n")), mistake.what)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"regexp/syntax"
 	"strings"
 	"unicode/utf8"
+
+	"kv/internal/words"
 )
 
 // Wildcards are the characters that make a pattern a glob.
@@ -76,14 +78,14 @@ func widen(text string) string {
 }
 
 // globPart matches a character with a backslash before it, a set, or another character.
-var globPart = regexp.MustCompile(`(?s)\\(.)|\[([!^]?)((?:\\.|[^\\])(?:\\.|[^]\\])*)\]|.`)
+var globPart = words.Regexp(`(?s)\\(.)|\[([!^]?)((?:\\.|[^\\])(?:\\.|[^]\\])*)\]|.`)
 
 // setPart matches a character of a set, with the backslash that may stand before it.
-var setPart = regexp.MustCompile(`(?s)\\.|.`)
+var setPart = words.Regexp(`(?s)\\.|.`)
 
 func compileGlob(glob string) (Pattern, error) {
 	expression := "(?s)^"
-	for _, match := range globPart.FindAllStringSubmatch(glob, -1) {
+	for _, match := range globPart().FindAllStringSubmatch(glob, -1) {
 		switch part, escaped, negated, set := match[0], match[1], match[2] != "", match[3]; {
 		case part == "*":
 			expression += ".*"
@@ -96,9 +98,9 @@ func compileGlob(glob string) (Pattern, error) {
 		case set == "":
 			expression += regexp.QuoteMeta(part)
 		case negated:
-			expression += "[^" + setPart.ReplaceAllStringFunc(set, quoteInSet) + "]"
+			expression += "[^" + setPart().ReplaceAllStringFunc(set, quoteInSet) + "]"
 		default:
-			expression += "[" + setPart.ReplaceAllStringFunc(set, quoteInSet) + "]"
+			expression += "[" + setPart().ReplaceAllStringFunc(set, quoteInSet) + "]"
 		}
 	}
 	p, err := Regexp(expression + "$")

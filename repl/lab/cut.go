@@ -1,15 +1,16 @@
 package lab
 
 import (
-	"regexp"
 	"strings"
+
+	"kv/internal/words"
 )
 
 var (
 	// assignments matches logs such as "n2=1,2" at the beginning of a text. A program's variables look the same.
-	assignments = regexp.MustCompile(`^(\w+=\S*\s*)+`)
+	assignments = words.Regexp(`^(\w+=\S*\s*)+`)
 	// logStart matches the beginning of a log, or of the rest of one.
-	logStart = regexp.MustCompile(`^[\s|"'“‘•\[(<⟨]*(` +
+	logStart = words.Regexp(`^[\s|"'“‘•\[(<⟨]*(` +
 		`\d+([^\pL\d]|$)` + // a term
 		`|((?i:server|node|peer|follower) \w+|\pL[\pL\pN_]*)` + // a name, as in "S2:" or "Node B (down):",
 		`\s*(\([^)]*\)\s*)?[=:]\s*([^\s\\/]|$)` + // but not as in C:\bin

@@ -2,10 +2,10 @@ package lab
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/repl/command"
 )
@@ -17,8 +17,8 @@ const numberedName = `(?i:[nsp]|(?:server|node|peer) ?)(\d+)`
 
 var (
 	// logName matches what stands before the terms of a log, such as "n1=" or "S1: ", or a numbered name alone.
-	logName  = regexp.MustCompile(`\b` + numberedName + `\b(?:[\s\pZ]*[=:])?|\pL[\pL\d]*[\s\pZ]*[=:]`)
-	nodeName = regexp.MustCompile(`^` + numberedName + `$`)
+	logName  = words.Regexp(`\b` + numberedName + `\b(?:[\s\pZ]*[=:])?|\pL[\pL\d]*[\s\pZ]*[=:]`)
+	nodeName = words.Regexp(`^` + numberedName + `$`)
 )
 
 // ParseLogs reads the arguments of `arrange`, and returns the terms of each log in the order of the nodes. People copy
@@ -29,7 +29,7 @@ var (
 //	S2: [1, 1]  S1: [1, 1, 4]
 func ParseLogs(args []string) ([][]uint64, error) {
 	text := strings.Join(args, " ")
-	names := logName.FindAllStringIndex(text, playground.MaxArrangedNodes+1)
+	names := logName().FindAllStringIndex(text, playground.MaxArrangedNodes+1)
 	switch {
 	case strings.TrimFunc(text, isSeparator) == "":
 		return nil, slip("give a log for each node, or -paper")

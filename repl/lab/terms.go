@@ -1,23 +1,23 @@
 package lab
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 
+	"kv/internal/words"
 	"kv/node/playground"
 )
 
 var (
 	// emptyPlace matches two commas, or two bars of a table, with no term between them.
-	emptyPlace = regexp.MustCompile(`,[\s\pZ]*,|\d[\t\pZ]*\|[\t\pZ]+\|[|\t\pZ]*\d`)
+	emptyPlace = words.Regexp(`,[\s\pZ]*,|\d[\t\pZ]*\|[\t\pZ]+\|[|\t\pZ]*\d`)
 	// compoundEntry matches an entry that has more than a term, such as "3.1", "2:x" or "<2, 3, add>".
-	compoundEntry = regexp.MustCompile(`\d+[.:/][\pL\d]+|[<⟨(]\d+,[^<>⟨⟩()]*\pL[^<>⟨⟩()]*[>⟩)]|[<⟨]\d+, ?\d+[>⟩]`)
+	compoundEntry = words.Regexp(`\d+[.:/][\pL\d]+|[<⟨(]\d+,[^<>⟨⟩()]*\pL[^<>⟨⟩()]*[>⟩)]|[<⟨]\d+, ?\d+[>⟩]`)
 	// boxed matches a number that has brackets of its own.
-	boxed  = regexp.MustCompile(`[\[(]\s*\d+\s*[\])]`)
-	digits = regexp.MustCompile(`\d+`)
+	boxed  = words.Regexp(`[\[(]\s*\d+\s*[\])]`)
+	digits = words.Regexp(`\d+`)
 )
 
 // parseTerms reads the log of one node.
@@ -89,7 +89,7 @@ func gapOf(separators string) gap {
 //	1,1,2 1,1      a second log whose name is missing
 //	1 1 2 (3)      a remark, such as the node's current term; a row of indexes below the log is one, too
 func checkGroups(node, text string, numbers []uint64) error {
-	before := digits.Split(text, -1) // before[i] stands before numbers[i]
+	before := digits().Split(text, -1) // before[i] stands before numbers[i]
 	sizes, hasOther := []int{1}, false
 	for i := 1; i < len(numbers); i++ {
 		kind := gapOf(before[i])

@@ -3,10 +3,11 @@ package line
 import (
 	"bufio"
 	"bytes"
-	"regexp"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"kv/internal/words"
 )
 
 const (
@@ -21,9 +22,9 @@ const (
 var (
 	// rowsOfText matches a row of text, and the beginning of another one. Empty rows before them do not count: an Enter
 	// with one row behind it may have been typed over a slow connection.
-	rowsOfText = regexp.MustCompile(`^[\r\n]*[\t\P{Cc}]+[\r\n]+[\t\P{Cc}]`)
+	rowsOfText = words.Regexp(`^[\r\n]*[\t\P{Cc}]+[\r\n]+[\t\P{Cc}]`)
 	// partOfKey matches the beginning of an escape sequence. If nothing follows a single ESC, it is the Esc key.
-	partOfKey = regexp.MustCompile(`^\x1b(O|\[\[?[0-9;?]*)?$`)
+	partOfKey = words.Regexp(`^\x1b(O|\[\[?[0-9;?]*)?$`)
 )
 
 // bursts divides what a terminal sends into the parts that belong together: a key, keys that were typed ahead,

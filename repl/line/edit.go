@@ -1,12 +1,13 @@
 package line
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/chzyer/readline"
+
+	"kv/internal/words"
 )
 
 // changes are the keys that readline does not know, or that it handles in another way: for readline a text
@@ -45,9 +46,9 @@ var changes = map[rune]func(e *Editor){
 }
 
 var (
-	lastWord     = regexp.MustCompile(`[\pL\pM\pN]*[^\pL\pM\pN]*$`)
-	nextWord     = regexp.MustCompile(`^[^\pL\pM\pN]*[\pL\pM\pN]*`)
-	lastArgument = regexp.MustCompile(`\S*\s*$`)
+	lastWord     = words.Regexp(`[\pL\pM\pN]*[^\pL\pM\pN]*$`)
+	nextWord     = words.Regexp(`^[^\pL\pM\pN]*[\pL\pM\pN]*`)
+	lastArgument = words.Regexp(`\S*\s*$`)
 )
 
 // moveTo puts the cursor behind so many bytes of the text.

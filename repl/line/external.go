@@ -6,18 +6,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"unicode/utf8"
 
 	"kv/internal/safefile"
+	"kv/internal/words"
 	"kv/repl/job"
 )
 
 // beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.
-var beginsJSON = regexp.MustCompile(`^\s*(\{\s*["}\n]|\[[\s[]*([]"{\n\d-]|(true|false|null)\b))`)
+var beginsJSON = words.Regexp(`^\s*(\{\s*["}\n]|\[[\s[]*([]"{\n\d-]|(true|false|null)\b))`)
 
 // extension matches that of a file name.
-var extension = regexp.MustCompile(`\.[A-Za-z][A-Za-z0-9]{0,15}$`)
+var extension = words.Regexp(`\.[A-Za-z][A-Za-z0-9]{0,15}$`)
 
 // Edit opens text in the editor that $VISUAL or $EDITOR names, or in vi (Notepad on Windows), and returns the
 // edited text. If the editor fails after it has saved another text, Edit returns both that text and the error: vi

@@ -1,13 +1,14 @@
 package line
 
 import (
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"unicode/utf8"
 
 	"github.com/chzyer/readline"
+
+	"kv/internal/words"
 )
 
 // Keys that readline does not know. They are private code points, which nothing else uses.
@@ -53,9 +54,9 @@ const (
 
 var (
 	escapeSequence = `\x1b\[\[?[0-9;?]*[@-~]`
-	colors         = regexp.MustCompile(escapeSequence)
+	colors         = words.Regexp(escapeSequence)
 	// input matches the keys that send several characters, text that came at once, or another key.
-	input = regexp.MustCompile(`(?s)` + escapeSequence + `|\x1bO.|\x1b[bfd\r\x7f]|\x18\x05|\r\n|[^\x00-\x1f\x7f]+|.`)
+	input = words.Regexp(`(?s)` + escapeSequence + `|\x1bO.|\x1b[bfd\r\x7f]|\x18\x05|\r\n|[^\x00-\x1f\x7f]+|.`)
 )
 
 // keyReader is what readline reads: the terminal with one character for each key.
@@ -97,7 +98,7 @@ func (k *keyReader) translateAll(sent string) string {
 		if strings.ContainsFunc(pasted, isControl) {
 			k.terminal.warn("Control characters were left out of the paste. To keep them, use `put KEY -file FILE`.")
 		}
-		all.WriteString(input.ReplaceAllStringFunc(typed, translate))
+		all.WriteString(input().ReplaceAllStringFunc(typed, translate))
 		if pasted != "" {
 			all.WriteString(asText(pasted))
 		}

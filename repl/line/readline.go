@@ -4,13 +4,14 @@ import (
 	"bufio"
 	"cmp"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/chzyer/readline"
 	"github.com/mattn/go-runewidth"
+
+	"kv/internal/words"
 )
 
 const (
@@ -195,10 +196,10 @@ func (e *Editor) findUnknown(text string) mark {
 }
 
 // padding matches the blanks behind the last candidate in a row, which would wrap.
-var padding = regexp.MustCompile(`  +(\x1b\[0m)?(\n|$)`)
+var padding = words.Regexp(`  +(\x1b\[0m)?(\n|$)`)
 
 // belowLine matches what readline writes to show a menu or the state of a search.
-var belowLine = regexp.MustCompile(`(?s)^\n*\x1b\[J(.*?)\s*\x1b\[\d+A\r?(\x1b\[\d+C)?$`)
+var belowLine = words.Regexp(`(?s)^\n*\x1b\[J(.*?)\s*\x1b\[\d+A\r?(\x1b\[\d+C)?$`)
 
 // Write implements io.Writer for what readline draws. Only the text below the line is used, because readline
 // puts the cursor in wrong places: it does not know the width of emoji, nor that a text has rows, and it moves

@@ -8,9 +8,10 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
-	"regexp"
 	"slices"
 	"unicode/utf8"
+
+	"kv/internal/words"
 )
 
 // csv prints a header, and a line for each element of an answer. If elements differ in their fields, each kind
@@ -93,8 +94,8 @@ func (e encoder) cell(f field) (text string, err error) {
 }
 
 var (
-	formula  = regexp.MustCompile(`^([\t\r]|[\s\v\x{85}\pZ\x{feff}]*[-+=@－＋＝＠])`)
-	negative = regexp.MustCompile(`^-\d+(\.\d+)?$`)
+	formula  = words.Regexp(`^([\t\r]|[\s\v\x{85}\pZ\x{feff}]*[-+=@－＋＝＠])`)
+	negative = words.Regexp(`^-\d+(\.\d+)?$`)
 )
 
 // inert puts an apostrophe before a cell that a spreadsheet would run as a formula.

@@ -3,9 +3,9 @@ package print
 import (
 	"io"
 	"log/slog"
-	"regexp"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/job"
 )
 
@@ -20,7 +20,7 @@ func JournalPrefix(w io.Writer, level slog.Level) string {
 }
 
 // warningLabel matches the label with which the shell begins a warning, also after the FILE:LINE of a script.
-var warningLabel = regexp.MustCompile(`^(.*:\d+: )?warning: `)
+var warningLabel = words.Regexp(`^(.*:\d+: )?warning: `)
 
 // markWarning gives each line of a warning its JournalPrefix. It returns any other text as it is.
 func (p *Printer) markWarning(text string) string {

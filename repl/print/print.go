@@ -33,11 +33,12 @@ import (
 	"io"
 	"iter"
 	"reflect"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/fatih/color"
+
+	"kv/internal/words"
 )
 
 // Format is a way to print answers.
@@ -112,7 +113,7 @@ type Printer struct {
 	Reword func(message string) string
 }
 
-var colors = regexp.MustCompile("\x1b\\[[0-9;]*m")
+var colors = words.Regexp("\x1b\\[[0-9;]*m")
 
 // Uncolored removes the colors from a text.
 func Uncolored(text string) string { return colors.ReplaceAllString(text, "") }

@@ -1,7 +1,6 @@
 package print
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -24,14 +23,14 @@ var ordinarySpaces = strings.NewReplacer(nonBreaking, " ", glued, " ")
 
 // together matches the blanks at which Wrap avoids a break: the blank behind a number, and those of a command in
 // backquotes. A word of that command may have a backquote between its own single quotes.
-var together = regexp.MustCompile("`(\\B'[^']*'|\\\\.|[^`])*`|\\b\\d[\\d.]* +")
+var together = words.Regexp("`(\\B'[^']*'|\\\\.|[^`])*`|\\b\\d[\\d.]* +")
 
 // toPaste matches a command in backquotes that runs kv, or has a path or a quoted word. Each row of such a command
 // might run by itself if it were pasted, and somebody else may have chosen the word that begins the second row.
-var toPaste = regexp.MustCompile("^`(kv |.*['\"/.])")
+var toPaste = words.Regexp("^`(kv |.*['\"/.])")
 
 // gapAndWord matches a word with the blanks before it.
-var gapAndWord = regexp.MustCompile(` *[^ ]+`)
+var gapAndWord = words.Regexp(` *[^ ]+`)
 
 // Wrap breaks a text between words into lines of at most width columns; 0 sets no limit. The lines after the first
 // begin with indent spaces, or with fewer if a word needs the room. Only a word that is wider than width makes a line
@@ -62,7 +61,7 @@ func Wrap(text string, width, indent int) string {
 // unbreakable divides a text into the parts that Wrap keeps on one line, each with the blanks before it. A part that
 // does not fit on a line is a single word, or a command to paste.
 func unbreakable(text string, width, indent int) (parts []string) {
-	text = together.ReplaceAllStringFunc(text, func(match string) string {
+	text = together().ReplaceAllStringFunc(text, func(match string) string {
 		if toPaste.MatchString(match) {
 			return strings.ReplaceAll(match, " ", glued)
 		}

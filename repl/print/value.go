@@ -163,7 +163,7 @@ func visibleExcept(text string, kept ...string) string {
 func visibleStyled(text string) string {
 	var b strings.Builder
 	from := 0
-	for _, at := range colors.FindAllStringIndex(text, -1) {
+	for _, at := range colors().FindAllStringIndex(text, -1) {
 		b.WriteString(visibleExcept(text[from:at[0]], "\n", "\t", nonBreaking) + text[at[0]:at[1]])
 		from = at[1]
 	}

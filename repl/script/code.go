@@ -3,10 +3,10 @@ package script
 import (
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/syntax"
 )
@@ -16,7 +16,7 @@ import (
 
 // plainWord matches a word that has no meaning in a transaction or in sh, and is no flag. That includes a negative
 // number, and an address of IPv6.
-var plainWord = regexp.MustCompile(`^([\pL\pN_./:@%+=,][-\pL\pM\pN_./:@%+=,’]*|-\d+(\.\d+)?|\[[\da-f:.]+\]:\d+)$`)
+var plainWord = words.Regexp(`^([\pL\pN_./:@%+=,][-\pL\pM\pN_./:@%+=,’]*|-\d+(\.\d+)?|\[[\da-f:.]+\]:\d+)$`)
 
 func isPlainWord(text string) bool { return plainWord.MatchString(text) }
 
@@ -58,7 +58,7 @@ func isCode(before []string, word string, parsed command.Parsed) bool {
 }
 
 // endsWithCodeOption matches words, joined by NUL, that end with the -c of a shell and any further options.
-var endsWithCodeOption = regexp.MustCompile(`\x00-[a-z]*c[a-z]*(\x00-[-a-z]*)*$`)
+var endsWithCodeOption = words.Regexp(`\x00-[a-z]*c[a-z]*(\x00-[-a-z]*)*$`)
 
 func isShell(program string) bool {
 	return slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh", "fish"}, path.Base(program))

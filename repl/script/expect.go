@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/internal/wait"
+	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -29,7 +30,7 @@ func readExpectation(text string) (Expectation, error) {
 }
 
 // joined matches an operator and a number without a space between them.
-var joined = regexp.MustCompile(`^(==|!=|[<>]=?)([-+]?\d*\.?\d+)$`)
+var joined = words.Regexp(`^(==|!=|[<>]=?)([-+]?\d*\.?\d+)$`)
 
 // checkJoined refuses an expectation such as `get n >5`, which would hold whatever the answer is. The word may be
 // meant as it stands if the command does more than read, or still needs an argument: `put heart <3`, `get <3`.

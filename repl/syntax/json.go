@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // besideJSON are the characters that may stand right before and after JSON.
@@ -82,7 +83,7 @@ func passesLine(text string, valid int) bool {
 }
 
 // stringOrBracket matches a string of JSON, which ends with its line at the latest, or a bracket.
-var stringOrBracket = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"?|[][{}]`)
+var stringOrBracket = words.Regexp(`"(?:[^"\\\n]|\\.)*"?|[][{}]`)
 
 // closes reports whether the bracket at the beginning of broken JSON is closed.
 func closes(text string) bool {

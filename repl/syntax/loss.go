@@ -2,10 +2,11 @@ package syntax
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"kv/internal/words"
 )
 
 // Loss says why the text of a word is hardly what its author meant. The shell refuses such a word. It is no error of
@@ -41,13 +42,13 @@ type doubts struct {
 
 var (
 	// innerQuotes matches a text in double quotes that has double quotes around a word, as "{"a":1}" has.
-	innerQuotes = regexp.MustCompile(`^"[^"$\\]*[ {\[=:,]"[\pL\pN][^"$]*".*"$`)
+	innerQuotes = words.Regexp(`^"[^"$\\]*[ {\[=:,]"[\pL\pN][^"$]*".*"$`)
 	// indexed matches a name whose only quotes are around variables, such as user:{"$id"}:name.
-	indexed = regexp.MustCompile(`^[^"'{\[=]+([^"'=]|"\$[^"]+")*$`)
+	indexed = words.Regexp(`^[^"'{\[=]+([^"'=]|"\$[^"]+")*$`)
 	// drivePath matches a path of Windows, such as "C:\new". "c:\n" and "E:\tError" are texts with escapes.
-	drivePath = regexp.MustCompile(`^"[C-Zcd]:\\([ntr][a-z]|[^ntr0x"\\$])`)
+	drivePath = words.Regexp(`^"[C-Zcd]:\\([ntr][a-z]|[^ntr0x"\\$])`)
 	// octal matches the escape of other languages in "\033[0m".
-	octal = regexp.MustCompile(`^\\0[0-7][0-7]`)
+	octal = words.Regexp(`^\\0[0-7][0-7]`)
 )
 
 // needsBackslash reports whether a character outside quotes may mean something without a backslash before it.

@@ -24,7 +24,7 @@ const (
 	stampPattern = `-\d{8}T\d{6}\.\d{3}Z\.kv$`
 )
 
-var unsafeInName = regexp.MustCompile(`^-|[^\w-]`)
+var unsafeInName = words.Regexp(`^-|[^\w-]`)
 
 // fileSafe returns the name or ID of a cluster as a part of a file name.
 func fileSafe(text string) string {

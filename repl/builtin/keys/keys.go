@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"kv/client"
@@ -52,7 +51,7 @@ func hidesLeases(ctx context.Context, env *command.Env) bool {
 }
 
 // olderEtcd matches the versions before 3.7.
-var olderEtcd = regexp.MustCompile(`^3\.[0-6]\.`)
+var olderEtcd = words.Regexp(`^3\.[0-6]\.`)
 
 // revisions end the fields of a key in JSON. An answer that adds fields to a pair repeats them after those.
 type revisions struct {

@@ -5,12 +5,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
@@ -21,7 +21,7 @@ import (
 const keysNamed, keyRunes = 3, 24
 
 // loadKey matches the keys of the command `load`.
-var loadKey = regexp.MustCompile(`^load/[0-9a-f]{6}/[0-9]+$`)
+var loadKey = words.Regexp(`^load/[0-9a-f]{6}/[0-9]+$`)
 
 // Owners tells the keys of lessons from those of the user. A key is a lesson's if it has a value that a command of a
 // lesson has sent, and the user has not written it since. Any other key is the user's, except those of `load` and

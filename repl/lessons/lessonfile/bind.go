@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/syntax"
 )
 
@@ -40,11 +40,11 @@ func substitute(st syntax.Statement, valueOf func(name string) (string, error)) 
 }
 
 // variablePattern matches a variable in the prose of a lesson.
-var variablePattern = regexp.MustCompile(`\$\w+|\$\{\w+\}`)
+var variablePattern = words.Regexp(`\$\w+|\$\{\w+\}`)
 
 // putInProse returns a text with the values of its variables, as a person would type them.
 func (v Variables) putInProse(text string) string {
-	return variablePattern.ReplaceAllStringFunc(text, func(written string) string {
+	return variablePattern().ReplaceAllStringFunc(text, func(written string) string {
 		value, known := v[strings.Trim(written, "${}")]
 		if !known {
 			return written

@@ -2,9 +2,10 @@ package lessonfile
 
 import (
 	"errors"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // Challenge is what a lesson has if its only step is a goal without a recipe. The commands of that step are one
@@ -28,7 +29,7 @@ type Condition struct {
 }
 
 // atNodes matches the beginning of a condition that is about several nodes.
-var atNodes = regexp.MustCompile(`^at ([1-9]) nodes?: *`)
+var atNodes = words.Regexp(`^at ([1-9]) nodes?: *`)
 
 // read reads one of the directives `goal`, `then`, `never` and `hint`.
 func (c *Challenge) read(d directive) error {

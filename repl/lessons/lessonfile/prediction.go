@@ -3,8 +3,9 @@ package lessonfile
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"kv/internal/words"
 )
 
 // letters name the choices of a prediction. Numbers would be those of lessons.
@@ -20,11 +21,11 @@ type Prediction struct {
 }
 
 // choiceMark matches the beginning of a choice in a task.
-var choiceMark = regexp.MustCompile(`(?m)^\[[ xX]\] `)
+var choiceMark = words.Regexp(`(?m)^\[[ xX]\] `)
 
 // readPrediction moves the choices out of the task of a step, if it is a prediction.
 func (s *Step) readPrediction() error {
-	texts := choiceMark.Split(s.Task, -1)
+	texts := choiceMark().Split(s.Task, -1)
 	var choices []string
 	var right []int
 	for i, mark := range choiceMark.FindAllString(s.Task, -1) {

@@ -2,10 +2,10 @@ package lessonfile
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -20,9 +20,9 @@ type Slip struct {
 
 var (
 	// likeDirective matches a comment that resembles a directive. Its group is the name.
-	likeDirective = regexp.MustCompile(`^#\s*:\s*([a-zA-Z]+)(\s|$)`)
+	likeDirective = words.Regexp(`^#\s*:\s*([a-zA-Z]+)(\s|$)`)
 	// likeChoice matches a line that resembles a choice.
-	likeChoice = regexp.MustCompile(`^##?\s*([-*]\s*)?(\[\s*[xX*]?\s*\]|\(\s*[xX*]?\s*\))`)
+	likeChoice = words.Regexp(`^##?\s*([-*]\s*)?(\[\s*[xX*]?\s*\]|\(\s*[xX*]?\s*\))`)
 )
 
 // Slips returns the slips of a bound lesson, in the order of their lines.

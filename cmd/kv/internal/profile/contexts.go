@@ -6,13 +6,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
 
 	"kv/internal/safefile"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -113,7 +113,7 @@ func (c *Contexts) choose(name string) error {
 	})
 }
 
-var contextName = regexp.MustCompile(`^[A-Za-z0-9][-\w.]{0,63}$`)
+var contextName = words.Regexp(`^[A-Za-z0-9][-\w.]{0,63}$`)
 
 // CheckName returns an error of command.Misuse unless a context may have the name.
 func CheckName(name string) error {

@@ -3,10 +3,10 @@ package startadvice
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node"
 )
 
@@ -24,7 +24,7 @@ const (
 )
 
 // numberedDir matches the name of a directory such as data/node2.
-var numberedDir = regexp.MustCompile(`^(.*\D)([1-9])$`)
+var numberedDir = words.Regexp(`^(.*\D)([1-9])$`)
 
 // trimSeparators removes the slashes or backslashes at the end of a directory's name. Tab adds one in a shell.
 func trimSeparators(dir string) string {

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	etcdsync "go.etcd.io/etcd/client/v3/concurrency"
 	"golang.org/x/sync/errgroup"
@@ -24,17 +23,14 @@ import (
 // callCommand as first argument makes this program the client of a row: CLIENT NAME.
 const callCommand = "call"
 
-// callers is the number of goroutines that share the calls of a row.
-const callers = 64
-
 // call is a row for the Go clients. Its size and given are as in row.
 type call struct {
 	name     string
 	size     int
 	given    string
 	kv, etcd func(c caller) (any, error) // etcd may be nil
-	// times is the number of calls at any size of the data; 0 is $N.
-	times int
+	times    int                         // the number of calls at any size of the data; 0 is $N
+	atOnce   bool                        // each call has a goroutine; otherwise 64 share the calls
 }
 
 // calls has the methods of kv's client. TestEachCallHasARow names those that are missing, and says why.
@@ -59,7 +55,8 @@ var calls = []call{
 
 	{name: "Put", size: 5000, given: nothing, kv: func(c caller) (any, error) { return c.Put(c.ctx, c.key, c.value) },
 		etcd: func(c caller) (any, error) { return c.etcd.Put(c.ctx, c.key, string(c.value)) }},
-	{name: "Put, one key", size: 5000, given: nothing, kv: func(c caller) (any, error) { return c.Put(c.ctx, "a", c.value) },
+	{name: "Put, one key", size: 5000, given: nothing,
+		kv:   func(c caller) (any, error) { return c.Put(c.ctx, "a", c.value) },
 		etcd: func(c caller) (any, error) { return c.etcd.Put(c.ctx, "a", string(c.value)) }},
 	{name: "Put, one lease", size: 5000, given: "kv lease grant 1h -id 1",
 		kv:   func(c caller) (any, error) { return c.Put(c.ctx, c.key, nil, client.WithLease(1)) },
@@ -74,8 +71,9 @@ var calls = []call{
 		kv: func(c caller) (any, error) { return readAll(c.History(c.ctx, "a")) }},
 	{name: "Revert", size: 1000, given: versions,
 		kv: func(c caller) (any, error) { return c.Revert(c.ctx, "a", uint64(c.revision+c.number)) }},
-	{name: "GrantID", size: 1000, given: nothing, etcd: grantOnEtcd,
-		kv: func(c caller) (any, error) { return c.GrantID(c.ctx, client.LeaseID(c.number), time.Hour) }},
+	{name: "GrantID", size: 1000, given: nothing,
+		kv:   func(c caller) (any, error) { return c.GrantID(c.ctx, client.LeaseID(c.number), time.Hour) },
+		etcd: func(c caller) (any, error) { return c.etcd.Grant(c.ctx, 3600) }},
 	// The first renewal of a lease is a write; it removes the checkpoint of the grant.
 	{name: "KeepAlive", size: 5000, given: "N=500 " + leases,
 		kv:   func(c caller) (any, error) { return c.KeepAlive(c.ctx, client.LeaseID(1+c.number%500)) },
@@ -86,9 +84,10 @@ var calls = []call{
 	{name: "Revoke", size: 1000, given: leases,
 		kv:   func(c caller) (any, error) { return c.Revoke(c.ctx, client.LeaseID(c.number)) },
 		etcd: func(c caller) (any, error) { return c.etcd.Revoke(c.ctx, clientv3.LeaseID(c.number)) }},
-	{name: "LeaseIDs", size: 1000, times: 10, given: leases, kv: func(c caller) (any, error) { return c.LeaseIDs(c.ctx) },
+	{name: "LeaseIDs", size: 1000, times: 10, given: leases,
+		kv:   func(c caller) (any, error) { return c.LeaseIDs(c.ctx) },
 		etcd: func(c caller) (any, error) { return c.etcd.Leases(c.ctx) }},
-	{name: "Lock", size: 200, given: nothing, kv: lock, etcd: lockOnEtcd},
+	{name: "Lock", size: 200, atOnce: true, given: nothing, kv: lock, etcd: lockOnEtcd},
 }
 
 // allRows returns commandRows and a row for each call. Those that share their keys come first.
@@ -137,7 +136,11 @@ func runCall(ofEtcd bool, name string) (err error) {
 	if err != nil {
 		return err
 	}
-	return inParallel(times, callers, func(number int64) error {
+	goroutines := 64
+	if calls[i].atOnce {
+		goroutines = int(times)
+	}
+	return inParallel(times, goroutines, func(number int64) error {
 		c := c
 		c.number, c.key = number, keyOf(format, number)
 		_, err := do(c)
@@ -204,10 +207,6 @@ func create(c caller) (any, error) {
 func createOnEtcd(c caller) (any, error) {
 	absent := clientv3.Compare(clientv3.CreateRevision(c.key), "=", 0)
 	return c.etcd.Txn(c.ctx).If(absent).Then(clientv3.OpPut(c.key, string(c.value))).Commit()
-}
-
-func grantOnEtcd(c caller) (any, error) {
-	return pb.NewLeaseClient(c.etcd.ActiveConnection()).LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: c.number, TTL: 3600})
 }
 
 // lock takes one lock with a session of its own, and releases it.

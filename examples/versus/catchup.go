@@ -27,12 +27,12 @@ func catchUps(ctx context.Context, cfg *config, s *setup, r *results) error {
 	what := fmt.Sprintf("%s, catching up on %g MB at %g Mbit/s", roundTripText(s.roundTrip), float64(cfg.missed*missedValueBytes)/1e6, cfg.mbits)
 	for i := range cfg.catchUps {
 		for _, sys := range inTurn(s.systems, i) {
-			d, err := catchUp(ctx, cfg, s.network, sys, rate, limit)
+			d, err := catchUp(ctx, cfg, sys, rate, limit)
 			if err != nil {
 				return fmt.Errorf("%s: %w", sys.name, err)
 			}
 			if d >= limit {
-				r.Notes = append(r.Notes, fmt.Sprintf("%s, %s: not done after %.0f s, which is what the tables count", sys.name, what, limit.Seconds()))
+				r.Notes = append(r.Notes, fmt.Sprintf("%s, %s: not done after %s, which counts", sys.name, what, limit))
 			}
 			r.addRecovery(what+", s", sys.name, d.Seconds())
 		}
@@ -42,7 +42,7 @@ func catchUps(ctx context.Context, cfg *config, s *setup, r *results) error {
 
 // catchUp kills a follower, writes, throttles the network, and starts the follower again. It returns the time from
 // then until the follower has the last value, or limit.
-func catchUp(ctx context.Context, cfg *config, n *network, s *system, rate int64, limit time.Duration) (time.Duration, error) {
+func catchUp(ctx context.Context, cfg *config, s *system, rate int64, limit time.Duration) (time.Duration, error) {
 	target, conn, err := s.connect(ctx, ownClient)
 	if err != nil {
 		return 0, err
@@ -63,7 +63,7 @@ func catchUp(ctx context.Context, cfg *config, n *network, s *system, rate int64
 			return 0, err
 		}
 	}
-	if err := n.throttle(rate); err != nil {
+	if err := s.network.throttle(rate); err != nil {
 		return 0, err
 	}
 	began := time.Now()
@@ -77,7 +77,7 @@ func catchUp(ctx context.Context, cfg *config, n *network, s *system, rate int64
 	if err != nil && took < limit {
 		return 0, err
 	}
-	if err := n.throttle(0); err != nil {
+	if err := s.network.throttle(0); err != nil {
 		return 0, err
 	}
 	return took, await(ctx, s.members, s.recovered)

@@ -137,16 +137,14 @@ func runWorkload(ctx context.Context, cfg *config, s *system, w workload) (measu
 // costTable shows the processor time of each workload. Its ratios are inverted, so that more is better for kv, as in
 // the tables of operations a second.
 func (r *results) costTable() *table {
-	t := newInverseTable("processor µs of all servers for an operation, with TLS", r.Systems)
+	var inverse []comparison
+	for _, c := range comparisons(r.Systems) {
+		inverse = append(inverse, comparison{c.b, c.a})
+	}
+	t := newTable("processor µs of all servers for an operation, with TLS", r.Systems, inverse)
 	for _, name := range workloadNames() {
-		t.add(name, "%.0f", r.Systems, func(system string) map[int]float64 {
-			values := map[int]float64{}
-			for _, m := range r.Workloads {
-				if m.System == system && m.Point == name && m.CPU > 0 {
-					values[m.Pair] = m.CPU
-				}
-			}
-			return values
+		t.add(name, "%.0f", func(system string) map[int]float64 {
+			return valuesOf(r.Workloads, system, condition{Access: workloadsGroup, Point: name}, serverTime)
 		})
 	}
 	return t

@@ -66,7 +66,9 @@ func failovers(ctx context.Context, cfg *config, s *setup, r *results, n int, f 
 // failover returns how long it takes from a fault of the leader until a put is confirmed that was sent after it. Etcd's
 // client at the other members shows when the cluster has recovered, and the system's own client, which knows all
 // members, when a program notices. Then failover brings the member back.
-func failover(ctx context.Context, cfg *config, s *system, f leaderFault, withOwnClient bool) (others, own time.Duration, err error) {
+func failover(ctx context.Context, cfg *config, s *system, f leaderFault, withOwnClient bool) (
+	others, own time.Duration, err error,
+) {
 	sc, err := newScene(ctx, cfg, s)
 	defer sc.close()
 	if err != nil {

@@ -36,7 +36,8 @@ func measureGroups(ctx context.Context, cfg *config, p *plan, dir string, r *res
 	if len(p.points) > 0 && cfg.pairs > 0 {
 		for _, roundTrip := range p.roundTrips {
 			s := &setup{roundTrip: roundTrip, proxied: roundTrip > 0}
-			if err := s.run(ctx, cfg, p.systems, dir, func() error { return measureAll(ctx, cfg, s, p.points, r) }); err != nil {
+			measure := func() error { return measureAll(ctx, cfg, s, p.points, r) }
+			if err := s.run(ctx, cfg, p.systems, dir, measure); err != nil {
 				return err
 			}
 		}

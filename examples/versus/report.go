@@ -111,10 +111,10 @@ func (r *results) conditions() (all []condition) {
 	return all
 }
 
-// values returns a quantity of a system under a condition, by pair.
-func (r *results) values(system string, c condition, q quantity) map[int]float64 {
+// valuesOf returns a quantity of a system under a condition, by pair.
+func valuesOf(runs []measurement, system string, c condition, q quantity) map[int]float64 {
 	values := map[int]float64{}
-	for _, m := range r.Runs {
+	for _, m := range runs {
 		if v, ok := q(m); ok && m.System == system && m.condition == c {
 			values[m.Pair] = v
 		}

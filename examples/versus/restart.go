@@ -19,14 +19,11 @@ func restarts(ctx context.Context, cfg *config, s *setup, r *results) error {
 	what := fmt.Sprintf("restart with %d MB", cfg.restartMB)
 	for pair := range cfg.pairs {
 		for _, sys := range inTurn(s.systems, pair) {
-			took, used, err := restart(ctx, cfg, sys)
+			took, err := restart(ctx, cfg, sys)
 			if err != nil {
 				return fmt.Errorf("%s: %w", sys.name, err)
 			}
 			r.addRecovery(what+", s", sys.name, took.Seconds())
-			if used > 0 {
-				r.addRecovery(what+", processor s", sys.name, used.Seconds())
-			}
 		}
 	}
 	return nil
@@ -55,27 +52,27 @@ func fillAndOverwrite(ctx context.Context, to *system, keys int) error {
 }
 
 // restart kills a follower and starts it again. It returns the time from then until the follower has answered a
-// linearizable get, and the follower's processor time, which is 0 if it is not known.
-func restart(ctx context.Context, cfg *config, s *system) (took, used time.Duration, err error) {
+// linearizable get.
+func restart(ctx context.Context, cfg *config, s *system) (time.Duration, error) {
 	sc, err := newScene(ctx, cfg, s)
 	defer sc.close()
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	follower := sc.followers[0]
 	follower.kill()
 	atFollower, err := s.dial(sc.others[0])
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	defer atFollower.Close()
 	began := time.Now()
 	if err := follower.start(); err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	err = await(ctx, s.members, func(ctx context.Context) error {
 		_, err := atFollower.Get(ctx, keyPrefix)
 		return err
 	})
-	return time.Since(began), cpuOf(follower.pid()), err
+	return time.Since(began), err
 }

@@ -61,7 +61,6 @@ var commandRows = []row{
 	{kv: "kv tree k/", etcd: "etcdctl get k/ --prefix --keys-only"},
 	{kv: "kv find 'k/*' -value absent"},
 	{kv: "kv export - k/", etcd: "etcdctl get k/ --prefix -w json"},
-	{kv: "kv export - k/ -format yaml"},
 	{kv: "kv backup -", etcd: "etcdctl get k/ --prefix -w json"},
 	{kv: "kv backup all.kv -full -force", etcd: "etcdctl snapshot save all.db"},
 	{kv: "kv compare k/ -prefix -rev $((REV+1)) || test $? = 1"},
@@ -83,7 +82,8 @@ var commandRows = []row{
 	{kv: "kv history a", size: 5000, given: versions},
 	{kv: "kv compact $((REV+N)) -y", etcd: "etcdctl compaction $((REV+N)) --physical", size: 5000, given: versions},
 	{kv: "kv import keys.csv", given: nothing},
-	{kv: "kv import keys.yaml", given: keys + "; kv export keys.yaml -force; kv delete k/ -prefix -y"},
+	{kv: "kv export - -format yaml", size: 1000, given: keys},
+	{kv: "kv import keys.yaml", size: 1000, given: keys + "; kv export keys.yaml -force; kv delete k/ -prefix -y"},
 	{kv: "kv restore all.kv -y", given: keys + "; kv backup all.kv -force; kv delete k/ -prefix -y"},
 	{kv: "kv copy k/ to/ -prefix", given: keys},
 	{kv: "kv move k/ to/ -prefix", given: keys},
@@ -97,9 +97,10 @@ var commandRows = []row{
 	{kv: "kv bench -rate $N -duration 1s -warmup 0s", size: 500, given: nothing},
 	{kv: `kv repl -c "load $N; every -n 2 1s leader; load stop; check"`, size: 200, given: nothing},
 	{kv: "kv repl -f ttl.kv", size: 1000, given: "each 'put \"&\" v -ttl 1h' >ttl.kv"},
-	{kv: "kv source expect.kv", size: 1000, given: keys + "; each 'set v = get \"&\"; expect get \"&\" == $v' >expect.kv"},
-	{kv: "kv repl -f txn.kv || test $? = 2", size: 2000, // it may be too large
-		given: `printf "txn\n%s\ncommit\n" "$(each 'put "&" v')" >txn.kv`},
+	{kv: "kv source expect.kv", size: 1000,
+		given: keys + "; each 'set v = get \"&\"; expect get \"&\" == $v' >expect.kv"},
+	{kv: "! kv repl -f huge.kv", size: 2000, // kv refuses the transaction
+		given: `printf 'txn\n%s\ncommit\n' "$(seq -f 'put %g v' $((N+128)))" >huge.kv`},
 	{kv: scriptRow, size: 100_000, growth: 5, given: "each 'put \"&\" v' >puts.kv"},
 
 	{kv: `kv get "$KEY" -raw`, etcd: `etcdctl get "$KEY" --print-value-only`, secured: true},

@@ -64,8 +64,8 @@ func measureSlowSyncs(ctx context.Context, cfg *config, p *plan, dir string, r *
 		for pair := range cfg.pairs {
 			for _, name := range inTurn(p.systems, pair) {
 				s := new(setup)
-				err := s.run(ctx, cfg, []string{name}, dir, func() error { return measure(ctx, cfg, s.systems[0], pair, r) })
-				if err != nil {
+				once := func() error { return measure(ctx, cfg, s.systems[0], pair, r) }
+				if err := s.run(ctx, cfg, []string{name}, dir, once); err != nil {
 					return fmt.Errorf("slow syncs of %s: %w", name, err)
 				}
 			}

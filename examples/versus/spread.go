@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 )
 
@@ -40,6 +39,3 @@ func ratios(a, b map[int]float64) (all []float64) {
 	}
 	return all
 }
-
-// inOrder returns numbers by the pair in which they were measured.
-func inOrder(numbers []float64) map[int]float64 { return maps.Collect(slices.All(numbers)) }

@@ -12,7 +12,7 @@ func (r *results) summaries() (all []*table) {
 	for _, c := range comparisons(r.Systems) {
 		lowest, at := 0.0, condition{}
 		t := r.matrix("operations a second, "+c.String(), func(cond condition) string {
-			s := spreadOf(ratios(r.values(c.a, cond, throughput), r.values(c.b, cond, throughput)))
+			s := spreadOf(ratios(valuesOf(r.Runs, c.a, cond, throughput), valuesOf(r.Runs, c.b, cond, throughput)))
 			if s.n == 0 {
 				return ""
 			}
@@ -26,7 +26,7 @@ func (r *results) summaries() (all []*table) {
 	}
 	for _, system := range r.Systems {
 		all = append(all, r.matrix("p50 in round trips, "+system, func(cond condition) string {
-			s := spreadOf(slices.Collect(maps.Values(r.values(system, cond, roundTrips))))
+			s := spreadOf(slices.Collect(maps.Values(valuesOf(r.Runs, system, cond, roundTrips))))
 			if s.n == 0 {
 				return ""
 			}

@@ -44,9 +44,6 @@ func TestAllGroups(t *testing.T) {
 	}
 	t.Log(b.String())
 	recoveries := 6
-	if cpuOf(os.Getpid()) > 0 {
-		recoveries++
-	}
 	if hasStrace() {
 		recoveries += 3*len(slowCases) + len(cfg.slowElections)
 	}

@@ -7,10 +7,11 @@ import (
 
 // table is a table of results. Each row has a cell for each title.
 type table struct {
-	titles []string
-	rows   [][]string
-	note   string // follows the table
-	ratios []comparison
+	titles  []string
+	rows    [][]string
+	note    string // follows the table
+	systems []string
+	ratios  []comparison
 }
 
 // comparison is the ratio of system a to system b.
@@ -31,22 +32,9 @@ func comparisons(systems []string) (all []comparison) {
 	return all
 }
 
-// newTable makes a table that compares systems: a title, a column for each, and their ratios.
-func newTable(title string, systems []string) *table {
-	return tableWith(title, systems, comparisons(systems))
-}
-
-// newInverseTable is newTable with the inverse of each ratio.
-func newInverseTable(title string, systems []string) *table {
-	var inverse []comparison
-	for _, c := range comparisons(systems) {
-		inverse = append(inverse, comparison{c.b, c.a})
-	}
-	return tableWith(title, systems, inverse)
-}
-
-func tableWith(title string, systems []string, ratios []comparison) *table {
-	t := &table{titles: append([]string{title}, systems...), ratios: ratios}
+// newTable makes a table that compares systems: a title, a column for each, and some ratios.
+func newTable(title string, systems []string, ratios []comparison) *table {
+	t := &table{titles: append([]string{title}, systems...), systems: systems, ratios: ratios}
 	for _, c := range ratios {
 		t.titles = append(t.titles, c.String())
 	}
@@ -54,9 +42,9 @@ func tableWith(title string, systems []string, ratios []comparison) *table {
 }
 
 // add adds a row with the values of each system, by pair; none if no system has any.
-func (t *table) add(title, format string, systems []string, of func(system string) map[int]float64) {
+func (t *table) add(title, format string, of func(system string) map[int]float64) {
 	row, there := []string{title}, false
-	for _, s := range systems {
+	for _, s := range t.systems {
 		values := of(s)
 		there = there || len(values) > 0
 		row = append(row, spreadOf(slices.Collect(maps.Values(values))).text(format))
@@ -72,9 +60,10 @@ func (t *table) add(title, format string, systems []string, of func(system strin
 // tables returns the tables that have rows. The main results come last, where a terminal still shows them.
 func (r *results) tables() (all []*table) {
 	for _, q := range quantities {
-		t := newTable(q.title, r.Systems)
+		t := newTable(q.title, r.Systems, comparisons(r.Systems))
 		for _, c := range r.conditions() {
-			t.add(c.String(), q.format, r.Systems, func(s string) map[int]float64 { return r.values(s, c, q.of) })
+			of := func(system string) map[int]float64 { return valuesOf(r.Runs, system, c, q.of) }
+			t.add(c.String(), q.format, of)
 		}
 		all = append(all, t)
 	}
@@ -83,9 +72,10 @@ func (r *results) tables() (all []*table) {
 }
 
 func (r *results) recoveryTable() *table {
-	t := newTable("recovery", r.Systems)
+	t := newTable("recovery", r.Systems, comparisons(r.Systems))
 	for _, rec := range r.Recoveries {
-		t.add(rec.What, "%.2f", r.Systems, func(s string) map[int]float64 { return inOrder(rec.Values[s]) })
+		of := func(system string) map[int]float64 { return maps.Collect(slices.All(rec.Values[system])) }
+		t.add(rec.What, "%.2f", of)
 	}
 	return t
 }

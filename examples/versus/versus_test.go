@@ -59,7 +59,8 @@ func TestCheck(t *testing.T) {
 	good := defaults()
 	good.only, good.systems = "etcd-all,stream", "all"
 	p, err := good.check()
-	if err != nil || fmt.Sprint(p.groups) != "[stream etcd-all]" || fmt.Sprint(p.systems) != "[kv etcd]" || len(p.points) != 12 || fmt.Sprint(p.roundTrips) != "[0s 2ms 20ms]" {
+	if err != nil || fmt.Sprint(p.groups) != "[stream etcd-all]" || fmt.Sprint(p.systems) != "[kv etcd]" ||
+		len(p.points) != 12 || fmt.Sprint(p.roundTrips) != "[0s 2ms 20ms]" {
 		t.Errorf("%v, %v", p, err)
 	}
 }

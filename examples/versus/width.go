@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -142,13 +143,15 @@ func (d *desk) empty(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	all, err := conn.Leases(ctx)
-	if err != nil {
-		return err
-	}
-	revoked := inParallel(int64(len(all.Leases)), preloaders, func(number int64) error {
-		_, err := conn.Revoke(ctx, all.Leases[number-1].ID)
-		return err
+	revoked := await(ctx, d.members, func(context.Context) error { // a member may list a lease that has ended
+		all, err := conn.Leases(ctx)
+		if err != nil {
+			return err
+		}
+		return inParallel(int64(len(all.Leases)), preloaders, func(number int64) error {
+			_, err := conn.Revoke(ctx, all.Leases[number-1].ID)
+			return err
+		})
 	})
 	_, put := conn.Put(ctx, "a", "") // so that there is a new revision to compact at
 	deleted, err := conn.Delete(ctx, "", clientv3.WithPrefix())
@@ -162,13 +165,7 @@ func (d *desk) empty(ctx context.Context) error {
 
 func keyOf(format string, number int64) string { return "k/" + fmt.Sprintf(format, number) }
 
-func randomValue(bytes int) string {
-	var text []byte
-	for len(text) < bytes {
-		text = append(text, rand.Text()...)
-	}
-	return string(text[:bytes])
-}
+func randomValue(bytes int) string { return strings.Repeat(rand.Text(), bytes/26+1)[:bytes] }
 
 // writeKeys writes keys.csv.
 func (d *desk) writeKeys(n int) error {

@@ -28,8 +28,9 @@ var callsWithoutRow = map[string]string{
 	"it sends no request": "Addresses, Clone, Close, Credentials, LimitOutage, Reconnect, Resolve, SavedCredentials, " +
 		"String, Timeout",
 	"it sends the request of another row": "Grant, GrantMigrated, IsEtcd, Leases, MembersAt",
-	"a command with a row does little but call it": "AddUser, BackupState, CheckLinks, CheckPeers, Compact, CreateToken, " +
-		"Events, LeaseInfo, RecordBackup, RemoveUser, SetGrants, Settings, Snapshot, Trace, TransferLeadership, Users",
+	"a command with a row does little but call it": "AddUser, BackupState, CheckLinks, CheckPeers, Compact, " +
+		"CreateToken, Events, LeaseInfo, RecordBackup, RemoveUser, SetGrants, Settings, Snapshot, Trace, " +
+		"TransferLeadership, Users",
 	"it waits for a change":                                    "Changed",
 	"it needs a new cluster":                                   "AdvanceRevision",
 	"it moves all data, as the groups restart and catch-up do": "AddMember, RemoveMember",

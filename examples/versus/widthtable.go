@@ -73,7 +73,8 @@ func (r *results) rowTable(rows []row, system string) *table {
 	}
 	for _, w := range rows {
 		both := func(of func(cost) float64) string {
-			return fmt.Sprintf("%.0f, %.0f", r.median(of, job{w.kv, system, false}), r.median(of, job{w.kv, system, true}))
+			usual, large := r.median(of, job{w.kv, system, false}), r.median(of, job{w.kv, system, true})
+			return fmt.Sprintf("%.0f, %.0f", usual, large)
 		}
 		toEtcd := func(of func(cost) float64) string { return number("%.2f", r.toEtcd(of, w.kv, system)) }
 		t.rows = append(t.rows, []string{

@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -93,7 +94,8 @@ func (s *survey) askAnotherFollower(ctx context.Context) {
 // full one and asks all members, because it has not waited long enough to learn why a member fails.
 func (s *survey) askAgain(ctx context.Context) Facts {
 	s.faults = FaultsOf(s.env.Playground)
-	s.askMembers(ctx, s.source)
+	best, _ := bestInformed(s.members, s.answers())
+	s.askMembers(ctx, cmp.Or(s.source, best.Member)) // any member might be one that is cut off
 	maps.DeleteFunc(s.own, func(_ string, a command.Answer[client.Status]) bool { return a.Err == nil || s.hurried })
 	s.hurried = false
 	s.askStatuses(ctx)

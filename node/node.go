@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -104,6 +105,9 @@ func randomID() string {
 // currentMember returns the member, or the reason why there is none: the node has stopped, is still
 // starting (ErrNoLeader, as this passes), is given up (ErrClusterMismatch), or belongs to no cluster (ErrWaiting).
 func (n *Node) currentMember() (*member, error) {
+	if errors.Is(n.Err(), kverr.ErrRemoved) { // the rest of that error is for the operator of the node
+		return nil, kverr.ErrStopping.Withf("node %q was removed from its cluster", n.cfg.Name)
+	}
 	if err := n.Err(); err != nil {
 		return nil, kverr.ErrStopping.Withf("node %q stopped: %v", n.cfg.Name, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"kv/node/playground"
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -93,7 +94,7 @@ func (p *prompt) run(ctx context.Context, c condition.Condition) {
 		}
 		p.pause(ctx, retry)
 		retry = min(2*retry, lastRetry)
-		if p.reached.ClusterName == playgroundName { // a lesson may replace it at any time
+		if p.reached.ClusterName == playground.ClusterName { // a lesson may replace it at any time
 			retry = firstRetry
 		}
 	}

@@ -6,18 +6,16 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/playground"
 	"kv/repl/condition"
 	"kv/repl/lessons/fresh"
 	"kv/repl/session"
 )
 
-// playgroundName is the name of the cluster of every playground.
-const playgroundName = "playground"
-
 // isReset reports whether a playground's Reset has replaced one cluster by another. It keeps the first half of the ID.
 func isReset(before, now condition.Condition) bool {
 	half := before.ClusterID[:len(before.ClusterID)/2]
-	return now.ClusterName == playgroundName && now.ClusterID != before.ClusterID &&
+	return now.ClusterName == playground.ClusterName && now.ClusterID != before.ClusterID &&
 		half != "" && strings.HasPrefix(now.ClusterID, half)
 }
 
@@ -26,7 +24,7 @@ func isReset(before, now condition.Condition) bool {
 // is not followed.
 func (p *prompt) rejoin(ctx context.Context) bool {
 	env := p.session.Env
-	if env.Playground != nil || p.reached.ClusterName != playgroundName {
+	if env.Playground != nil || p.reached.ClusterName != playground.ClusterName {
 		return false
 	}
 	probe, err := client.Dial(p.cluster.Client.Addresses())

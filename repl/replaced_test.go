@@ -3,6 +3,7 @@ package repl
 import (
 	"testing"
 
+	"kv/node/playground"
 	"kv/repl/condition"
 )
 
@@ -11,14 +12,14 @@ func TestIsReset(t *testing.T) {
 		h.ClusterName, h.ClusterID = name, id
 		return h
 	}
-	before := health(playgroundName, "0123456700000000")
+	before := health(playground.ClusterName, "0123456700000000")
 	for what, c := range map[string]struct {
 		now  condition.Condition
 		want bool
 	}{
-		"a lesson's cluster": {health(playgroundName, "01234567ffffffff"), true},
+		"a lesson's cluster": {health(playground.ClusterName, "01234567ffffffff"), true},
 		"the same cluster":   {before, false},
-		"another playground": {health(playgroundName, "ffffffff00000000"), false},
+		"another playground": {health(playground.ClusterName, "ffffffff00000000"), false},
 		"another name":       {health("prod", "01234567ffffffff"), false},
 	} {
 		if got := isReset(before, c.now); got != c.want {

@@ -21,6 +21,9 @@ import (
 	"kv/proto/kverr"
 )
 
+// ClusterName is the name of the cluster of every playground.
+const ClusterName = "playground"
+
 // State is the state of a node.
 type State string
 
@@ -141,7 +144,7 @@ func (c *Cluster) config(s *slot) node.Config {
 	cfg := node.Config{
 		Name:         s.name,
 		DataDir:      s.dir,
-		ClusterName:  "playground",
+		ClusterName:  ClusterName,
 		SegmentBytes: 4 << 20,
 		DialOptions:  c.dialOptions(s),
 		Clock:        c.net.Clock(),

@@ -82,7 +82,7 @@ func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.addInstead(err)
 	}
-	return l.adviseLeaderless(l.adviseOtherMember(l.adviseStart(err)))
+	return l.adviseOtherMember(l.adviseStart(l.adviseLeaderless(err)))
 }
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.

@@ -4,18 +4,17 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"kv/client"
-	"kv/node/playground"
 	"kv/proto/kverr"
+	"kv/repl/command"
 	"kv/repl/condition"
+	"kv/repl/syntax"
 )
 
-// This file replaces the usual advice for a cluster without a leader, which is to wait or to use -stale, where that
-// would not help. It does the same for the advice to check an address.
+// This file gives an error of the cluster the advice that the condition of the cluster calls for.
 
 // adviseLeaderless returns an error with better advice, if there is any.
 func (l *Line) adviseLeaderless(err error) error {
@@ -28,45 +27,47 @@ func (l *Line) adviseLeaderless(err error) error {
 	if l.Origin == nil || kverr.AdviceOf(err) != "" {
 		return err
 	}
-	if errors.Is(err, client.ErrUnreachable) && l.Env.Playground != nil {
-		return adviseStart(l.Env.Playground, err)
-	}
 	if !errors.Is(err, client.ErrNoLeader) {
-		return err
+		return kverr.Advise(err, l.adviceOnNodes(err))
 	}
 	c := l.condition()
-	q, reading := c.Quorum, "`get -stale` works without a leader."
-	if !c.CanReadStale() {
-		reading = c.Reading()
-	}
-	switch {
-	case q.Voters == 0, c.Outlook() > condition.NoLeader, c.IsLeaderAlone():
+	cause, advice := c.Cause("")
+	if cause == "" || c.Voters == 0 || c.Outlook() > condition.NoLeader {
 		return err
-	case len(c.Obstacles()) > 0:
-		return kverr.Advise(err, "Elections are slow: "+strings.Join(c.Obstacles(), "; ")+". "+c.ElectionAdvice())
-	case q.Majority():
-		return kverr.Advise(err, "Wait for the election, or see `health`. "+reading)
-	case c.MayHideMajority():
-		return kverr.Advise(err, fmt.Sprintf("From here, %s. "+
-			"Check the network, and whether the others run; see `health`. %s", q, reading))
 	}
-	return kverr.Advise(err, fmt.Sprintf("No election can succeed: %s. "+
-		"Bring back at least %d of the others; see `health`. %s", q, q.Needed()-q.Reachable, reading))
+	return kverr.Advise(err, c.Quorum.String()+". "+c.Sentence(cause)+" "+advice)
 }
 
-// adviseStart names the nodes of a playground that are down. The usual advice is to check the address.
-func adviseStart(p *playground.Cluster, err error) error {
-	var down []string
-	for _, n := range p.Nodes() {
-		if n.State == playground.Killed || n.State == playground.Stopped || n.State == playground.Failed {
-			down = append(down, n.Name)
+// adviceOnNodes returns the advice for an error that a missing node of a playground explains, or else "". It is about
+// the node that the line names or, if that one is well, about the first that is not.
+func (l *Line) adviceOnNodes(err error) string {
+	is := func(kinds ...error) bool {
+		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+	}
+	isAboutAny := is(client.ErrUnreachable, client.ErrNodeUnreachable, kverr.ErrUnsafeRemoval)
+	named := slices.DeleteFunc(syntax.Texts(l.Words), func(word string) bool { return !command.IsNodeName(word) })
+	isAboutNamed := len(named) > 0 && is(client.ErrTimeout, client.ErrMemberNotFound, kverr.ErrLostConnection)
+	mayPlay := len(named) > 0 || l.Env.Playground != nil // otherwise a look would only delay the error
+	if !mayPlay || (!isAboutAny && !isAboutNamed) {
+		return ""
+	}
+	c := l.condition()
+	suspects := named
+	if isAboutAny {
+		suspects = slices.Concat(named, condition.Names(c.Members))
+	}
+	if len(suspects) == 0 { // no node has answered yet
+		suspects = l.Env.Playground.Names()
+	}
+	for _, name := range suspects {
+		if c.Plays(name) && c.IsMissing(name) {
+			return c.AdviceOn(name)
 		}
 	}
-	if len(down) == 0 {
-		return err
+	if c.Plays() && is(client.ErrNodeUnreachable) {
+		return c.Advise(condition.CauseCutOff)
 	}
-	advice := fmt.Sprintf("Not running: %s. `start %s` starts %[2]s again.", strings.Join(down, ", "), down[0])
-	return kverr.Advise(err, advice)
+	return ""
 }
 
 // quorumWait bounds the time by which the count of the voters delays an error. With -timeout, the bound is

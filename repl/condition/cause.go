@@ -19,7 +19,7 @@ func (c Condition) Cause(asked string) (cause, advice string) {
 	m, _ := c.Member(asked)
 	switch outlook := c.Outlook(); {
 	case m.Trouble == CutOff, m.Trouble == Starting, m.Trouble != None && m.err != nil:
-		return join([]Member{m}), c.remedy([]Member{m}, 1, "it")
+		return join([]Member{m}), c.AdviceOn(m.Name)
 	case c.Voters == 0 && IsStarting(c.Via):
 		return c.Via.Member + " is starting", "Wait until " + c.Via.Member + " has started."
 	case c.unready:
@@ -43,12 +43,14 @@ func (c Condition) Cause(asked string) (cause, advice string) {
 		return "no leader, and messages are held", "`release` lets the election go on. " + c.Reading()
 	case len(c.Obstacles()) > 0:
 		clauses := append(c.clauses(c.missing()), c.Obstacles()...)
-		return "no leader: " + strings.Join(clauses, "; "), c.ElectionAdvice() + " " + c.Reading()
+		return "no leader: " + strings.Join(clauses, "; "), c.Advise(CauseSlowElection) + " " + c.Reading()
 	case outlook == NoLeader:
 		return "no leader: " + cmp.Or(join(c.missing()), "all voters answer this shell, but no election has succeeded"),
 			"`why` explains the election. " + c.Reading()
 	case c.Held:
 		return "messages are held", "`deliver` or `release` them."
+	case len(c.Delaying()) > 0 && c.Plays():
+		return join(c.Delaying()), c.Advise(CauseSlowWrites)
 	case len(c.Delaying()) > 0:
 		return join(c.Delaying()), "See `health`."
 	}
@@ -68,19 +70,14 @@ func (c Condition) noMajority() string {
 
 const readableLater = "The keys can be read once there is a leader."
 
-// CanReadStale reports whether each member that answers has applied its log, so that any stale read finds the keys.
-func (c Condition) CanReadStale() bool {
-	lacksKeys := func(m Member) bool { return m.err == nil && !m.readable }
-	return c.Via.Member != "" && !slices.ContainsFunc(c.Members, lacksKeys)
-}
-
 // Reading says how the keys can be read while there is no leader.
 func (c Condition) Reading() string {
 	readable := c.Where(func(m Member) bool { return m.readable })
+	lacksKeys := func(m Member) bool { return m.err == nil && !m.readable }
 	switch {
 	case len(readable) == 0:
 		return readableLater
-	case c.CanReadStale():
+	case !slices.ContainsFunc(c.Members, lacksKeys): // any stale read finds the keys
 		return "`get -stale` still works."
 	}
 	return "`get -stale -at " + readable[0].Name + "` still works."
@@ -95,92 +92,76 @@ func (c Condition) untrustedAdvice() string {
 	return "If the cluster was replaced, " + switchAdvice(c.UntrustedNode())
 }
 
-// cure is what brings a missing member back. The more certain cures come first.
-type cure int
-
-const (
-	awaitStart cure = iota
-	resumeNode
-	startNode
-	healFaults
-	startProcess
-	checkLinks
-	checkMachine
-	askHealth
-)
-
-func (m Member) cure() cure {
-	switch {
+// causeOf returns why a member does not take part. It is zero if only `health` can tell.
+func (c Condition) causeOf(name string) Cause {
+	m, isMember := c.Member(name)
+	switch state := c.faults.States[name]; {
+	case state == playground.Paused:
+		return isPaused
+	case state == playground.Wiped && isMember:
+		return CauseLostData
+	case !isMember && (state == playground.Wiped || state == ""):
+		return isAbsent
+	case state == playground.Diverged:
+		return isDiverged
+	case state == playground.Removed:
+		return isRemoved
+	case c.faults.Stop(name) && slices.Contains(c.faults.FailedDisks, name):
+		return hasCrashed
+	case c.faults.Stop(name), state == "" && m.Refuses():
+		return isDown
 	case m.Trouble == Starting:
-		return awaitStart
-	case m.Trouble == Empty, m.Trouble == Replaced, m.Trouble == Untrusted, m.Trouble == Unready:
-		return askHealth
-	case m.state == playground.Paused:
-		return resumeNode
-	case m.state == playground.Killed, m.state == playground.Stopped, m.state == playground.Failed:
-		return startNode
-	case m.state == playground.Running:
-		return healFaults
-	case m.state != "", m.Trouble == Late, m.Trouble == DiskFailed, m.Trouble == Hidden:
-		return askHealth
-	case m.Refuses():
-		return startProcess
-	case m.Trouble == CutOff:
-		return checkLinks
+		return isStarting
+	case m.Trouble == CutOff, m.err == nil && m.Trouble != Empty && c.Plays(name):
+		return CauseCutOff
+	case m.err != nil && state == "" && c.Plays(name): // only a pause keeps a node of a playground from answering
+		return isPaused
+	case m.Trouble == Down, m.Trouble == Silent:
+		return isSilent
 	}
-	return checkMachine
+	return Cause{}
 }
+
+// AdviceOn says how to bring back a member, or a node of a playground that is no member.
+func (c Condition) AdviceOn(name string) string {
+	return cmp.Or(c.Advise(c.causeOf(name), name), askHealth)
+}
+
+const askHealth = "`health` says what to do."
+
+// curable are the causes that can be cured without a majority. The more certain cures come first.
+var curable = []Cause{isStarting, isPaused, isDown, hasCrashed, CauseCutOff, isSilent}
 
 // remedy says how to bring back so many of the missing members. which says how many in words, as in "one of them".
 func (c Condition) remedy(missing []Member, lacking int, which string) string {
 	var steps []string
-	for k := awaitStart; k <= askHealth && lacking > 0; k++ {
-		names := Names(slices.DeleteFunc(slices.Clone(missing), func(m Member) bool { return m.cure() != k }))
+	for _, cause := range curable {
+		names := slices.DeleteFunc(Names(missing), func(name string) bool { return c.causeOf(name) != cause })
 		switch {
-		case k == startProcess && len(names) == len(missing):
-			return "Start " + which + "."
-		case k == checkMachine && len(names) > 0 && len(steps) > 0: // "they" would be those of the step before
-			return strings.Join(steps, " ") + " Check the network, and whether " + words.List(names) +
-				verb(len(names), " runs.", " run.")
-		case len(names) > 0:
-			steps = append(steps, k.advice(names, lacking))
-			lacking -= len(names)
+		case len(names) == 0 || lacking <= 0:
+			continue
+		case cause == isDown && len(names) == len(missing) && !c.Plays():
+			return c.Advise(cause, which)
+		case cause != isSilent: // it is not known which of the silent ones can come back
+			names = names[:min(len(names), lacking)]
 		}
+		steps = append(steps, c.Advise(cause, names...))
+		lacking -= len(names)
 	}
-	return strings.Join(steps, " ")
-}
-
-// advice says how to apply a cure to some members, of which so many are enough.
-func (k cure) advice(all []string, enough int) string {
-	names := all[:min(len(all), enough)]
-	who, arguments := words.List(names), strings.Join(names, " ")
-	switch k {
-	case awaitStart:
-		return "Wait until " + who + verb(len(names), " has", " have") + " started."
-	case resumeNode:
-		return "`resume " + arguments + "` lets " + who + " go on."
-	case startNode:
-		return "`start " + arguments + "` starts " + who + " again."
-	case healFaults:
-		return "`heal` ends the faults."
-	case startProcess:
-		return "Start " + who + "."
-	case checkLinks:
-		return "Check the network between the members."
-	case checkMachine:
-		return "Check the network, and whether " + verb(len(all), "it runs.", "they run.")
+	if lacking > 0 {
+		steps = append(steps, askHealth)
 	}
-	return "`health` says what to do."
+	return strings.Join(slices.Compact(steps), " ")
 }
 
 // lastResort points to recovery if a real cluster may have lost its majority for good.
 func (c Condition) lastResort(missing []Member) string {
-	isThere := func(m Member) bool { return m.state != "" || (m.err == nil && m.Trouble != Empty) }
+	isThere := func(m Member) bool { return c.Plays(m.Name) || (m.err == nil && m.Trouble != Empty) }
 	if c.IsEtcd || slices.ContainsFunc(missing, isThere) {
 		return ""
 	}
 	who := verb(len(missing), "it is", "they are")
-	if slices.ContainsFunc(missing, func(m Member) bool { return m.cure() != missing[0].cure() }) {
+	if slices.ContainsFunc(missing, func(m Member) bool { return c.causeOf(m.Name) != c.causeOf(missing[0].Name) }) {
 		who = words.List(Names(missing)) + " are" // the advice before has named only some of them
 	}
 	return " If " + who + " lost for good, see `help recover`."

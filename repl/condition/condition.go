@@ -2,7 +2,8 @@
 // majority can work. The prompt, its news, the waiting line, errors, `health`, `why` and the page all get their answer
 // from Assess, so they cannot disagree.
 //
-// Assess is a pure function of Facts. A Lookout collects the facts, and words.go puts a Condition into sentences.
+// Assess is a pure function of Facts. A Lookout collects the facts, words.go puts a Condition into sentences, and
+// advice.go says what to do.
 package condition
 
 import (
@@ -48,6 +49,8 @@ type Facts struct {
 	Etcd bool
 	// Faults are those of a playground in this process. They are zero elsewhere.
 	Faults Faults
+	// HasRemote: the shell passes the commands of a playground on to another process.
+	HasRemote bool
 }
 
 // Condition is the state of a cluster, as far as it is known.
@@ -70,6 +73,9 @@ type Condition struct {
 	Held   bool
 	IsEtcd bool
 
+	// faults and hasRemote are those of the Facts.
+	faults    Faults
+	hasRemote bool
 	// unready: the only node that this client knows runs, but is Unready.
 	unready bool
 	// allLinked: a playground knows that the voters that are InContact all reach each other.
@@ -150,6 +156,7 @@ func (t Trouble) IsSlow() bool { return t == SlowDisk || t == SlowLink }
 // Assess returns the condition of a cluster. It does no I/O and reads no clock.
 func Assess(f Facts) Condition {
 	c := Condition{ClusterName: f.ClusterName, ClusterID: f.ClusterID, Held: f.Faults.Held, IsEtcd: f.Etcd}
+	c.faults, c.hasRemote = f.Faults, f.HasRemote
 	if f.Lone != nil {
 		c.ClusterName, c.ClusterID, c.Via = f.Lone.ClusterName, f.Lone.ClusterID, *f.Lone
 		return c
@@ -172,7 +179,7 @@ func Assess(f Facts) Condition {
 	c.allLinked, c.slowest = f.linksAmong(Names(c.present()))
 	c.WithLeader = c.Reachable
 	if leader, _ := c.Member(c.Leader); !leader.InContact && !f.Etcd {
-		c.WithLeader = len(f.Faults.Links.ReachedBy(c.Leader, slices.DeleteFunc(f.Voters(), f.Faults.stop)))
+		c.WithLeader = len(f.Faults.Links.ReachedBy(c.Leader, slices.DeleteFunc(f.Voters(), f.Faults.Stop)))
 	}
 	return c
 }
@@ -203,7 +210,7 @@ func (f Facts) member(i int, inContact bool, c Condition) Member {
 }
 
 // answers reports whether a member has answered this client.
-func (f Facts) answers(i int) bool { return f.Own[i].Err == nil && !f.Faults.stop(f.Members[i].Name) }
+func (f Facts) answers(i int) bool { return f.Own[i].Err == nil && !f.Faults.Stop(f.Members[i].Name) }
 
 // takesPart reports whether a member has answered this client, and could take part in an election.
 func (f Facts) takesPart(i int) bool {
@@ -237,7 +244,7 @@ func (f Facts) leader() (name string, term uint64, hasView bool) {
 	viewer, own := f.Members[i].Name, f.Own[i].Value
 	hasSteppedDown := f.answers(i) && own.Role != client.RoleLeader && own.Term >= f.Term
 	isReplaced := name != "" && name != viewer && term > f.Term
-	mayBeGone := f.Faults.stop(viewer) || slices.Contains(f.Unconfirmed, viewer) || slices.Contains(f.Ended, viewer)
+	mayBeGone := f.Faults.Stop(viewer) || slices.Contains(f.Unconfirmed, viewer) || slices.Contains(f.Ended, viewer)
 	if hasSteppedDown || isReplaced || mayBeGone {
 		return name, term, false
 	}
@@ -248,7 +255,7 @@ func (f Facts) leader() (name string, term uint64, hasView bool) {
 func (f Facts) inContact(leader string, hasView bool) []bool {
 	var running []string
 	for i, m := range f.Members {
-		if m.Voter && !f.Faults.stop(m.Name) && (hasView || f.takesPart(i)) {
+		if m.Voter && !f.Faults.Stop(m.Name) && (hasView || f.takesPart(i)) {
 			running = append(running, m.Name)
 		}
 	}
@@ -272,7 +279,7 @@ func (f Facts) inContact(leader string, hasView bool) []bool {
 		if f.Faults.Links != nil {
 			isLinked := func(voter string) bool { return f.Faults.Links(voter, m.Name) }
 			isWithThem := slices.Contains(together, m.Name) || (!m.Voter && slices.ContainsFunc(together, isLinked))
-			contact[i] = contact[i] && isWithThem && !f.Faults.stop(m.Name)
+			contact[i] = contact[i] && isWithThem && !f.Faults.Stop(m.Name)
 		}
 	}
 	return contact
@@ -293,7 +300,7 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 		mayBeLinked = true
 	}
 	switch {
-	case f.Faults.stop(m.Name):
+	case f.Faults.Stop(m.Name):
 		return Down, 0
 	case IsStarting(own):
 		return Starting, 0

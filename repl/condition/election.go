@@ -115,23 +115,6 @@ func (c Condition) slowLink() []string {
 	return []string{fmt.Sprintf("a round trip between %s and %s takes %s", l.a, l.b, words.Duration(l.roundTrip))}
 }
 
-// ElectionAdvice is the advice for an election that has Obstacles.
-func (c Condition) ElectionAdvice() string {
-	if slices.ContainsFunc(c.Members, func(m Member) bool { return m.state != "" }) { // a playground
-		return "If no election succeeds, `heal` ends the faults."
-	}
-	return ElectionAdvice(Names(c.missing()))
-}
-
-// ElectionAdvice is the advice for a slow election. The missing voters may be faster than the present ones.
-func ElectionAdvice(missing []string) string {
-	advice := "start the members with a longer -heartbeat-timeout."
-	if len(missing) > 0 {
-		advice = "bring back " + words.List(missing) + ", or " + advice
-	}
-	return "If no election succeeds, " + advice
-}
-
 // leaderless describes a majority that has no leader. That its voters answer this client does not show that they reach
 // each other.
 func (c Condition) leaderless() (sentences []string) {
@@ -159,10 +142,10 @@ func (c Condition) leaderless() (sentences []string) {
 		sentences = append(sentences, c.Via.Member+" cannot connect to "+words.List(others)+".")
 	}
 	for _, clause := range c.slowLink() {
-		sentences = append(sentences, c.sentence(clause))
+		sentences = append(sentences, c.Sentence(clause))
 	}
 	if isSlow {
-		sentences = append(sentences, c.ElectionAdvice())
+		sentences = append(sentences, c.Advise(CauseSlowElection))
 	}
 	return sentences
 }

@@ -18,7 +18,7 @@ const reconnectTime = 3 * time.Second
 func (f Facts) isExpected(i int) bool {
 	m, own := f.Members[i], f.Own[i]
 	isCut := f.Faults.Links != nil && !f.Faults.Links(f.Member, m.Name)
-	if !f.FromLeader || f.Etcd || m.Reachable || isCut || f.Faults.Held || f.Faults.stop(m.Name) {
+	if !f.FromLeader || f.Etcd || m.Reachable || isCut || f.Faults.Held || f.Faults.Stop(m.Name) {
 		return false
 	}
 	if own.Err != nil {

@@ -19,6 +19,10 @@ type Faults struct {
 	Delays, Holds []fault.Fault
 	// Held: messages are held on some link, and so the timers stand still.
 	Held bool
+	// Broken: there are other faults than holds.
+	Broken bool
+	// FailedDisks are the nodes whose disk was made to fail.
+	FailedDisks []string
 	// Arranged: the nodes have begun with given logs.
 	Arranged bool
 }
@@ -35,7 +39,10 @@ func FaultsOf(p *playground.Cluster) Faults {
 	_, f.Arranged = p.Arranged()
 	for _, one := range p.Faults() {
 		f.Held = f.Held || one.Kind == fault.Hold
+		f.Broken = f.Broken || one.Kind != fault.Hold
 		switch one.Kind {
+		case fault.FailDisk:
+			f.FailedDisks = append(f.FailedDisks, one.Node)
 		case fault.Delay:
 			f.Delays = append(f.Delays, one)
 		case fault.Hold:
@@ -52,8 +59,8 @@ func LinksOf(p *playground.Cluster) Links {
 	return func(a, b string) bool { return p.Network().Connected(a, b) }
 }
 
-// stop reports whether a member is known not to run.
-func (f Faults) stop(name string) bool {
+// Stop reports whether a member is known not to run.
+func (f Faults) Stop(name string) bool {
 	state, known := f.States[name]
 	return known && state != playground.Running && state != playground.Joining
 }
@@ -119,6 +126,6 @@ func VotersOf(p *playground.Cluster) (voters []string) {
 // QuorumOf returns how many voters the faults of a playground leave to work together.
 func QuorumOf(p *playground.Cluster) Quorum {
 	f, voters := FaultsOf(p), VotersOf(p)
-	running := slices.DeleteFunc(slices.Clone(voters), f.stop)
+	running := slices.DeleteFunc(slices.Clone(voters), f.Stop)
 	return Quorum{len(voters), len(f.Links.Together(running, len(voters), p.Leader()))}
 }

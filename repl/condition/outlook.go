@@ -113,6 +113,12 @@ func (c Condition) Member(name string) (_ Member, found bool) {
 	return Member{}, false
 }
 
+// IsMissing reports whether a node is no member, or has a trouble.
+func (c Condition) IsMissing(name string) bool {
+	m, isMember := c.Member(name)
+	return !isMember || m.Trouble != None
+}
+
 // Where returns the members that meet a test.
 func (c Condition) Where(test func(Member) bool) []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !test(m) })

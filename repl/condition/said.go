@@ -14,31 +14,24 @@ type said struct {
 	members   []string
 }
 
-// Said notes that a command has shown a condition.
-func Said(env *command.Env, c Condition) {
+// note changes what was said, if a person at the prompt has read it.
+func note(env *command.Env, change func(*said)) {
 	if s := command.Of[said](env.State); env.AtPrompt() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.condition, s.leader = &c, ""
+		change(s)
 	}
 }
 
+// Said notes that a command has shown a condition.
+func Said(env *command.Env, c Condition) { note(env, func(s *said) { s.condition, s.leader = &c, "" }) }
+
 // SaidLeader notes that a command has named a new leader.
-func SaidLeader(env *command.Env, name string) {
-	if s := command.Of[said](env.State); env.AtPrompt() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.leader = name
-	}
-}
+func SaidLeader(env *command.Env, name string) { note(env, func(s *said) { s.leader = name }) }
 
 // SaidMember notes that a command has said that a member has joined or was removed.
 func SaidMember(env *command.Env, name string) {
-	if s := command.Of[said](env.State); env.AtPrompt() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.members = append(s.members, name)
-	}
+	note(env, func(s *said) { s.members = append(s.members, name) })
 }
 
 // TakeSaid returns the last arguments of Said and SaidLeader and all those of SaidMember, and forgets them. They are

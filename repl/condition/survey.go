@@ -172,7 +172,7 @@ func (s *survey) askStatuses(ctx context.Context) {
 	defer cancel()
 	answers, open := make(chan command.Answer[client.Status], len(s.members.Members)), 0
 	for _, name := range s.members.Names() {
-		if _, asked := s.own[name]; asked || (s.faults.stop(name) && !s.patient) {
+		if _, asked := s.own[name]; asked || (s.faults.Stop(name) && !s.patient) {
 			continue
 		}
 		open++
@@ -200,7 +200,7 @@ func (s *survey) askStatuses(ctx context.Context) {
 func (s *survey) onlyLostAreOpen() bool {
 	return s.members.FromLeader && !slices.ContainsFunc(s.members.Members, func(m client.MemberStatus) bool {
 		_, asked := s.own[m.Name]
-		return !asked && !s.faults.stop(m.Name) && (m.Reachable || m.NeverContacted)
+		return !asked && !s.faults.Stop(m.Name) && (m.Reachable || m.NeverContacted)
 	})
 }
 
@@ -219,12 +219,12 @@ func (s *survey) answers() (all []command.Answer[client.Status]) {
 // facts returns what the survey has found, and also passes it to s.found.
 func (s *survey) facts(ctx context.Context) Facts {
 	f := Facts{Membership: s.members, Own: s.answers(), Lone: s.lone, LoneErr: s.loneErr, Faults: s.faults}
-	f.Before = s.before
+	f.Before, f.HasRemote = s.before, s.env.Remote != nil
 	answered := s.lone != nil
 	for i, m := range s.members.Members {
 		answered = answered || f.Own[i].Err == nil
 		isConfirmed := f.formerTrouble(m.Name) == Hidden || heardSince(m, s.askedAt, s.asked)
-		if s.own[m.Name].Err != nil && !s.faults.stop(m.Name) && s.members.FromLeader && m.Reachable && !isConfirmed {
+		if s.own[m.Name].Err != nil && !s.faults.Stop(m.Name) && s.members.FromLeader && m.Reachable && !isConfirmed {
 			f.Unconfirmed = append(f.Unconfirmed, m.Name)
 		}
 	}

@@ -24,7 +24,7 @@ func (c Condition) Sentences() []string {
 	}
 	sentences := c.Describe(troubled)
 	if refusal != "" {
-		sentences = append(sentences, c.sentence(refusal), UntilLastCall)
+		sentences = append(sentences, c.Sentence(refusal), UntilLastCall)
 		return slices.Concat(sentences, c.Consequence(), []string{stopOldNode})
 	}
 	if outlook > NoLeader && c.Held && !c.holdsWrites() {
@@ -36,13 +36,13 @@ func (c Condition) Sentences() []string {
 // Describe returns sentences about the troubles of members. Members with the same trouble share a sentence.
 func (c Condition) Describe(members []Member) (sentences []string) {
 	for _, clause := range c.clauses(members) {
-		sentences = append(sentences, c.sentence(clause))
+		sentences = append(sentences, c.Sentence(clause))
 	}
 	return sentences
 }
 
-// sentence makes a sentence of a clause. A name at its beginning keeps its case.
-func (c Condition) sentence(clause string) string {
+// Sentence makes a sentence of a clause. A name at its beginning keeps its case.
+func (c Condition) Sentence(clause string) string {
 	first, _, _ := strings.Cut(clause, " ")
 	if _, isName := c.Member(strings.TrimSuffix(first, ",")); !isName {
 		clause = strings.ToUpper(clause[:1]) + clause[1:]

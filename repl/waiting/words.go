@@ -37,7 +37,7 @@ func (l *Line) text(w *wait) (text, advice string) {
 		return "waiting for held messages", held
 	case l.isInSlowMotion() && !lacksMembers:
 		return "waiting for messages in slow motion", ""
-	case awaited != "" && len(c.Obstacles()) > 0 && l.env.Playground == nil:
+	case awaited != "" && len(c.Obstacles()) > 0 && !c.Plays():
 		return "waiting for " + awaited, "a longer -heartbeat-timeout may help; Ctrl-C cancels"
 	}
 	return "waiting for " + cmp.Or(awaited, w.member, command.First(w.addresses), "the cluster"), ""

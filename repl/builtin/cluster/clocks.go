@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/condition"
 	"kv/repl/print"
 )
 
@@ -37,7 +38,7 @@ func (v view) judgeClocks() (found []finding) {
 		}
 		if ahead.Abs()-s.ClockError-median.ClockError > clockOff {
 			detail := fmt.Sprintf("its clock is %v %s that of %s", print.Duration(ahead.Abs().Round(time.Second)), direction, median.Self.Name)
-			found = append(found, finding{warning, name, detail, "Synchronize the clocks, as with NTP. Certificates, tokens and the order of events depend on them."})
+			found = append(found, finding{warning, name, detail, v.advise(condition.CauseWrongClock)})
 		}
 	}
 	for _, s := range known {

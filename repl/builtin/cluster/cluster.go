@@ -65,12 +65,11 @@ func (v view) behind(applied uint64) uint64 {
 }
 
 // condition returns what the view says about the cluster.
-func (v view) condition() condition.Condition {
-	c := condition.Assess(v.Facts)
-	for _, l := range v.links {
-		c = c.WithRoundTrip(l.From, l.GetMember(), l.RoundTrip())
-	}
-	return c
+func (v view) condition() condition.Condition { return v.links.AddTo(condition.Assess(v.Facts)) }
+
+// advise returns the advice for a cause, which concerns some members or else the whole cluster.
+func (v view) advise(cause condition.Cause, members ...string) string {
+	return v.condition().Advise(cause, members...)
 }
 
 // reaches reports whether the leader is in contact with a member, or is that member.

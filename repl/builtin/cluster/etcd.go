@@ -11,6 +11,7 @@ import (
 	"kv/client"
 	"kv/internal/words"
 	"kv/repl/command"
+	"kv/repl/condition"
 	"kv/repl/print"
 )
 
@@ -83,7 +84,7 @@ func (v view) judgeEtcd(took time.Duration, failed error) []finding {
 	case failed != nil:
 		reads.Severity, reads.Detail = bad, print.Describe(failed).Error
 	case took > slowCommit:
-		reads.Severity, reads.Advice = warning, "Check the disks, the network and the load."
+		reads.Severity, reads.Advice = warning, v.advise(condition.CauseSlowWrites)
 	}
 	switch {
 	case v.Leader.Name == "" && failed == nil:

@@ -197,7 +197,7 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	case failed != nil && c.Refusal("") != "":
 		return finding{bad, "writes", "refused, since " + c.Via.Member + " serves no keys", ""}
 	case isLate && !v.blocked(), isRefused && c.MayHideLeader():
-		return finding{bad, "writes", v.unconfirmed(), v.unlessHeld(v.delay())}
+		return finding{bad, "writes", v.unconfirmed(), v.delay()}
 	case failed != nil && v.blocked() && v.mayBeSlow():
 		return finding{bad, "writes", v.unconfirmed(), strings.Join(c.Consequence(), " ")}
 	case isRefused && c.Leader == "":
@@ -211,9 +211,9 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	case errors.Is(failed, client.ErrPermissionDenied):
 		return finding{warning, "writes", "not tested", "The test needs the grants -read health -write health."}
 	case failed != nil:
-		return finding{bad, "writes", print.Describe(failed).Error, v.unlessHeld(v.delay())}
+		return finding{bad, "writes", print.Describe(failed).Error, v.delay()}
 	case took > slowCommit:
-		return finding{warning, "writes", detail, cmp.Or(v.delay(), "Check the disks, the network and the load.")}
+		return finding{warning, "writes", detail, cmp.Or(v.delay(), c.Advise(condition.CauseSlowWrites))}
 	default:
 		return finding{ok, "writes", detail, ""}
 	}
@@ -222,6 +222,9 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 // delay says for whom each write has to wait, or is "" if no member is known to be the cause.
 func (v view) delay() string {
 	c := v.condition()
+	if c.Held {
+		return c.Advise(condition.CauseSlowWrites)
+	}
 	if c.Outlook() != condition.Writable || len(c.Delaying()) == 0 {
 		return ""
 	}
@@ -233,25 +236,26 @@ func (v view) judgeLeader() finding {
 	if c.Leader != "" && v.Own[slices.Index(v.Names(), c.Leader)].Err == nil {
 		return finding{ok, "leader", fmt.Sprintf("%s in term %d", c.Leader, c.Via.Term), ""}
 	}
-	if c.Leader != "" {
-		return finding{warning, "leader", v.Leader.Name + ", which does not answer this client", "Check that " + v.Leader.Address + " is reachable from here."}
+	if c.Leader != "" { // the finding about that member has the advice
+		return finding{warning, "leader", c.Leader + ", which does not answer this client", "See below."}
 	}
 	f := finding{bad, "leader", "none", ""}
-	if v.quorum().Majority() {
-		f.Advice = "Wait for the election. `why election` explains the last one."
-	}
-	if c.Majority() && slices.ContainsFunc(v.links, Link.Failed) {
-		f.Advice = v.unlessFaulty("Check the links below. " +
-			"If they are only slow, start the members with a longer -heartbeat-timeout.")
-	}
 	if c.MayHideLeader() {
 		f.Detail = "none that this client can find"
 	}
-	if obstacles := c.Obstacles(); len(obstacles) > 0 {
-		f.Detail, f.Advice = "none; "+strings.Join(obstacles, "; "), c.ElectionAdvice()
+	if len(c.Obstacles()) > 0 {
+		f.Detail = "none; " + strings.Join(c.Obstacles(), "; ")
 	}
-	if v.quorum().Majority() && v.Faults.Held {
+	switch {
+	case !c.Majority():
+	case c.Held:
 		f.Advice = "Messages are held, so no timer runs out: `elect` a node and `deliver`, or `release` them."
+	case len(c.Obstacles()) > 0:
+		f.Advice = c.Advise(condition.CauseSlowElection)
+	case slices.ContainsFunc(v.links, Link.Failed):
+		f.Advice = c.Advise(condition.CauseBadLinks)
+	default:
+		f.Advice = "Wait for the election. `why election` explains the last one."
 	}
 	return f
 }
@@ -262,9 +266,7 @@ func (v view) judgeMajority(failed error) finding {
 	if idle := len(v.idleVoters()); idle > 0 && q.Majority() {
 		text += fmt.Sprintf("; %d of them %s", idle, v.idleness())
 		if failed != nil && v.blocked() {
-			return finding{bad, "majority", text,
-				v.unlessHeld("Check their disks, and that large packets reach them: " +
-					"heartbeats are small, and pass a link with a wrong MTU.")}
+			return finding{bad, "majority", text, v.advise(condition.CauseIdleVoters)}
 		}
 		q.Reachable = max(q.Reachable-idle, q.Needed()) // with fewer, the write would have failed
 	}
@@ -274,7 +276,7 @@ func (v view) judgeMajority(failed error) finding {
 	case !q.Majority() && q.Reachable+len(v.startingVoters()) >= q.Needed():
 		return finding{bad, "majority", text, "Wait for the voters that are starting."}
 	case v.condition().MayHideMajority():
-		return finding{bad, "majority", text, "Check the network, and whether the other voters run."}
+		return finding{bad, "majority", text, v.advise(condition.CauseUnseenVoters)}
 	case v.condition().IsLeaderAlone():
 		return finding{bad, "majority", text, "Enough voters run, but too few answer the leader in time. See below."}
 	case !q.Majority():
@@ -282,19 +284,17 @@ func (v view) judgeMajority(failed error) finding {
 	case !v.FromLeader && v.Faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader && slices.ContainsFunc(v.links, Link.Failed):
-		return finding{warning, "majority", text + "; not all members reach each other", "Check the links below."}
+		return finding{warning, "majority", text + "; not all members reach each other", v.advise(condition.CauseCutOff)}
 	case !v.FromLeader:
-		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other", q.Reachable, words.Count(q.Voters, "voter")),
-			"If the election does not end, check the network between the nodes."}
+		text = fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other",
+			q.Reachable, words.Count(q.Voters, "voter"))
+		return finding{warning, "majority", text, v.advise(condition.CauseCutOff)}
 	case q.Tolerated() > 0:
 		return v.judgeTolerance(text, q.Tolerated())
 	case q.Reachable < q.Voters:
 		return finding{warning, "majority", text + "; the next failure stops the cluster", v.adviceOnOtherVoters()}
-	case v.playground != nil:
-		return finding{warning, "majority", text + "; no failure is tolerated",
-			"Add members until there are three: `add` starts one."}
 	default:
-		return finding{warning, "majority", text + "; no failure is tolerated", "Add members until there are three: see `kv help node`."}
+		return finding{warning, "majority", text + "; no failure is tolerated", v.advise(condition.CauseFewVoters)}
 	}
 }
 
@@ -307,19 +307,11 @@ func (v view) adviceOnOtherVoters() string {
 	return "The other voters run, but do not keep up. See below."
 }
 
-// unlessHeld returns advice about entries that are not stored, or the likelier cause in a playground that holds messages.
-func (v view) unlessHeld(advice string) string {
-	if v.Faults.Held {
-		return "Messages are held: `deliver` or `release` them."
-	}
-	return advice
-}
-
 // judgeMember returns the findings about one member, none if it is well.
 func (v view) judgeMember(i int) (found []finding) {
 	m, own := v.Members[i], v.Own[i]
 	if condition.IsStarting(own.Value) {
-		return []finding{{warning, m.Name, "it is starting", "Wait until it has loaded its data."}}
+		return []finding{{warning, m.Name, "it is starting", v.condition().AdviceOn(m.Name)}}
 	}
 	if condition.IsUnready(own.Err) {
 		return []finding{{warning, m.Name, "it runs, but needs a leader to check this client's user",
@@ -328,29 +320,28 @@ func (v view) judgeMember(i int) (found []finding) {
 	isStalled := v.condition().Members[i].Stalled
 	if isStalled {
 		detail := "it answers the leader, but has stored none of the entries that it lacks for " + stalledAfter.String()
-		found = append(found, finding{warning, m.Name, detail,
-			v.unlessHeld("Unless it is receiving a snapshot, check its disk and the network. " +
-				"`events " + m.Name + "` may say more.")})
+		found = append(found, finding{warning, m.Name, detail, v.advise(condition.CauseStalled, m.Name)})
 	}
 	if f, replaced := v.judgeAddress(i); replaced {
-		return append(found, v.forNode(i, f))
+		return append(found, f)
 	}
 	if own.Err != nil {
-		return append(found, v.forNode(i, v.judgeSilence(i)))
+		return append(found, v.judgeSilence(i))
 	}
-	found = append(found, judgeResources(m.Name, own.Value.Resources)...)
+	found = append(found, v.judgeResources(m.Name, own.Value.Resources)...)
 	found = append(found, v.judgeSpeed(i)...)
 	if id := own.Value.WantedBy; id != "" {
 		detail := "the members of another cluster, " + id + ", take it for one of theirs" +
 			condition.LastCall(own.Value)
-		advice := rejoin(m.Name, own.Value) + " " + condition.UntilLastCall
-		found = append(found, v.forNewcomer(m, finding{bad, m.Name, detail, advice}, condition.CalledAdvice))
+		advice := v.twoClusters(m, rejoin(m.Name, own.Value)+" "+condition.UntilLastCall, condition.CalledAdvice)
+		found = append(found, finding{bad, m.Name, detail, advice})
 	}
 	if address := own.Value.OtherClusterAt; address != "" {
-		found = append(found, v.forNewcomer(m, judgeJoin(m.Name, address), condition.TwoClusters))
+		found = append(found, v.judgeJoin(m, address))
 	}
 	if tried := v.tried(m.Name); tried != "" && !v.FromLeader {
-		found = append(found, finding{warning, m.Name, "it runs, but other members cannot connect to it at " + tried, "If it has moved, `join` its client address."})
+		detail := "it runs, but other members cannot connect to it at " + tried
+		found = append(found, finding{warning, m.Name, detail, v.advise(condition.CauseMoved, m.Name)})
 	}
 	if v.FromLeader && !v.reaches(i) {
 		detail := "it runs, but the leader does not reach it"
@@ -360,7 +351,7 @@ func (v view) judgeMember(i int) (found []finding) {
 		if m.Role == client.RoleLeader {
 			detail = "it still leads, but does not reach a majority"
 		}
-		found = append(found, finding{warning, m.Name, detail, v.unlessFaulty("Check the network between the nodes.")})
+		found = append(found, finding{warning, m.Name, detail, v.advise(condition.CauseCutOff)})
 	}
 	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !isStalled {
 		found = append(found, finding{warning, m.Name, words.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
@@ -380,7 +371,7 @@ func (v view) judgeMember(i int) (found []finding) {
 func (v view) judgeSpeed(i int) (found []finding) {
 	c, own := v.condition(), v.Own[i].Value
 	m := c.Members[i]
-	checkDisk := "Check the disk of " + m.Name + "."
+	checkDisk := c.Advise(condition.CauseSlowDisk, m.Name)
 	if m.Name == c.Leader && len(c.Delaying()) == 1 && c.Tolerated() > 0 {
 		checkDisk += " Meanwhile, `transfer` lets a faster member lead."
 	}
@@ -394,8 +385,7 @@ func (v view) judgeSpeed(i int) (found []finding) {
 	}
 	if roundTrip := v.Members[i].SlowRoundTrip; roundTrip > 0 && v.reaches(i) && !c.Held {
 		detail := fmt.Sprintf("its link to the leader is slow: a round trip takes %v", print.Duration(roundTrip))
-		advice := v.unlessFaulty("Check the network between " + c.Leader + " and " + m.Name + ".")
-		found = append(found, finding{warning, m.Name, detail, advice})
+		found = append(found, finding{warning, m.Name, detail, c.Advise(condition.CauseSlowLink, c.Leader, m.Name)})
 	}
 	return found
 }
@@ -406,29 +396,29 @@ func (v view) judgeSilence(i int) finding {
 	if errors.Is(v.Own[i].Err, client.ErrTimeout) {
 		why = "no answer in time"
 	}
-	if v.reaches(i) {
-		who := "the leader"
-		if m.Role == client.RoleLeader {
-			who = "another member"
-		}
-		return finding{warning, m.Name, who + " reaches it, this client does not: " + why,
-			"Make " + m.KVAddress + " reachable from here, or start " + m.Name + " with -advertise ADDRESS."}
-	}
-	start := "Start it"
-	if v.forPerson && !v.condition().Members[i].Refuses() { // it may be frozen
-		start = "Check its machine and the network. Restart it"
-	}
-	if !v.FromLeader {
-		if tried := v.tried(m.Name); tried != "" {
-			why = "the other members cannot connect to it at " + tried
-		}
-		return finding{warning, m.Name, why, start + ". If it has moved, `join` its new client address."}
-	}
-	if !m.NeverContacted && !v.Faults.Held { // a playground that holds messages answers the heartbeats itself
+	switch tried := v.tried(m.Name); {
+	case v.reaches(i) && m.Role == client.RoleLeader:
+		why = "another member reaches it, this client does not: " + why
+	case v.reaches(i):
+		why = "the leader reaches it, this client does not: " + why
+	case !v.FromLeader && tried != "":
+		why = "the other members cannot connect to it at " + tried
+	case v.FromLeader && !m.NeverContacted && !v.Faults.Held: // during a hold, the playground answers the heartbeats
 		why += fmt.Sprintf("; last contact %v ago", print.Duration(m.LastContact))
 	}
-	advice := fmt.Sprintf("%s or, if it is gone for good, `remove %s`.", start, m.Name)
-	return finding{warning, m.Name, why, advice + v.unprovenPorts(i)}
+	advice := v.condition().AdviceOn(m.Name)
+	switch {
+	case v.isLost(i) && v.lostMajority():
+		advice = ""
+	case v.condition().Plays(m.Name):
+	case v.reaches(i):
+		advice = "Make " + m.KVAddress + " reachable from here, or start " + m.Name + " with -advertise ADDRESS."
+	case v.FromLeader:
+		advice += " If it is gone for good, `remove " + m.Name + "`." + v.unprovenPorts(i)
+	default:
+		advice += " If it has moved, `join` its new client address."
+	}
+	return finding{warning, m.Name, why, advice}
 }
 
 // tried returns the addresses at which members have tried to connect to another one in vain, and why.

@@ -8,6 +8,7 @@ import (
 	"kv/client"
 	"kv/internal/pki"
 	"kv/repl/command"
+	"kv/repl/condition"
 	"kv/repl/print"
 )
 
@@ -75,12 +76,12 @@ func judgeUse(check, detail string, near, reached bool, advice string) finding {
 }
 
 // judgeResources returns the findings about what a member is running out of.
-func judgeResources(member string, r client.Resources) (found []finding) {
+func (v view) judgeResources(member string, r client.Resources) (found []finding) {
 	add := func(severity print.State, advice, format string, args ...any) {
 		found = append(found, finding{severity, member, fmt.Sprintf(format, args...), advice})
 	}
 	if r.Failure != "" {
-		add(bad, "Check the disk and the log of "+member+".", "%s", print.Visible(r.Failure))
+		add(bad, v.advise(condition.CauseFailedDisk, member), "%s", print.Visible(r.Failure))
 	}
 	if r.DiskFreeBytes < r.DiskNeededBytes {
 		add(warning, "A member stops when its disk is full. Free space or inodes, or enlarge the disk.",

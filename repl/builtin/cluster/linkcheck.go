@@ -61,6 +61,14 @@ func timeFor(env *command.Env) time.Duration {
 	return scriptWait
 }
 
+// AddTo returns a condition with the round trips of the calls.
+func (all Links) AddTo(c condition.Condition) condition.Condition {
+	for _, l := range all {
+		c = c.WithRoundTrip(l.From, l.GetMember(), l.RoundTrip())
+	}
+	return c
+}
+
 // Tried reports whether a member has tried the Raft port of another one.
 func (all Links) Tried(from, to string) bool {
 	return slices.ContainsFunc(all.Between(from, to), func(l Link) bool { return l.From == from })

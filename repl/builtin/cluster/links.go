@@ -77,12 +77,7 @@ func (v view) judgeLinks() (found []finding) {
 		callers[port] = append(callers[port], l.From)
 	}
 	for _, port := range ports {
-		f := port.judge(words.List(callers[port]))
-		isCut := v.Faults.Links != nil && !v.Faults.Links(callers[port][0], port.member)
-		if isCut || v.Faults.States[port.member] != "" { // a node from outside may well have a wrong address
-			f.Advice = v.unlessFaulty(f.Advice)
-		}
-		found = append(found, f)
+		found = append(found, v.judgePort(port, callers[port]))
 	}
 	return slices.Concat(v.judgeLoopback(), found, v.judgeSlowLinks(), v.judgeFarLeader(), v.judgeUnchecked())
 }
@@ -93,14 +88,16 @@ type failedPort struct {
 	isClientPort             bool
 }
 
-func (p failedPort) judge(callers string) finding {
-	port, flag := "Raft port", "-advertise-raft"
+func (v view) judgePort(p failedPort, from []string) finding {
+	port, cause, callers := "Raft port", condition.CauseRaftPort, words.List(from)
 	if p.isClientPort {
-		port, flag = "client port", "-advertise"
+		port, cause = "client port", condition.CauseKVPort
 	}
 	detail := fmt.Sprintf("%s cannot reach the %s of %s at %s: %s", callers, port, p.member, p.address, p.failure)
-	advice := fmt.Sprintf("Check the network and the firewall. If the address is wrong, start %s with %s ADDRESS.",
-		p.member, flag)
+	if v.Faults.Links != nil && !v.Faults.Links(from[0], p.member) { // the member may have joined from outside
+		return finding{warning, "links", print.Visible(detail), v.advise(condition.CauseCutOff)}
+	}
+	advice := v.advise(cause, p.member)
 	parsed, _ := netip.ParseAddrPort(p.address) // a name has no IP address
 	if !parsed.IsValid() {
 		advice += " If the name stands for the wrong machine, correct DNS or /etc/hosts for " + callers + "."
@@ -122,9 +119,7 @@ func (v view) judgeSlowLinks() (found []finding) {
 			}
 			took := print.Duration(calls[slow].RoundTrip())
 			found = append(found, finding{warning, "links",
-				fmt.Sprintf("a round trip between %s and %s takes %v", a, b, took),
-				v.unlessFaulty("Check the network between them. " +
-					"The members' -heartbeat-timeout must be well above that time.")})
+				fmt.Sprintf("a round trip between %s and %s takes %v", a, b, took), v.advise(condition.CauseBadLinks)})
 		}
 	}
 	return found

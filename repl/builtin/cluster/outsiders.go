@@ -97,23 +97,21 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 	m, err := v.Members[i], v.Own[i].Err
 	const empty = "it runs, but has lost its data: it belongs to no cluster"
 	switch {
-	case v.reaches(i): // the address is wrong only for this client
+	case v.reaches(i), v.Faults.Stop(m.Name): // the address is wrong only for this client, or the cause is known
 		return finding{}, false
 	case v.isEmpty(i) && !m.Voter:
 		return finding{warning, m.Name, "it runs, but has not joined yet",
-			"If that lasts, `remove " + m.Name + "` and start the node with -join."}, true
+			v.advise(condition.CauseNotJoined, m.Name)}, true
 	case v.isEmpty(i) && v.lostMajority():
 		return finding{bad, m.Name, empty, ""}, true
 	case v.isEmpty(i):
-		return finding{warning, m.Name, empty, "Check that it has its data directory. If the data is gone, a node " +
-			"with -peers replaces the member by itself once there is a leader. Without -peers, `remove " + m.Name +
-			"` and start the node with -join."}, true
+		return finding{warning, m.Name, empty, v.advise(condition.CauseLostData, m.Name)}, true
 	case errors.Is(err, client.ErrClusterMismatch) && kverr.From(err).Advice != "": // `kv recover` has given it up
 		refusal := kverr.From(err)
 		return finding{bad, m.Name, print.Visible(refusal.Text), print.Visible(refusal.Advice)}, true
 	case errors.Is(err, client.ErrClusterMismatch):
 		detail := "a node of another cluster answers at " + m.KVAddress
-		return v.forNewcomer(m, finding{bad, m.Name, detail, twoClusters}, condition.TwoClusters), true
+		return finding{bad, m.Name, detail, v.twoClusters(m, twoClusters, condition.TwoClusters)}, true
 	case errors.Is(err, client.ErrUntrusted), errors.Is(err, client.ErrUnauthenticated):
 		detail := "a node answers at " + m.KVAddress + ", but not as a member: " + print.Describe(err).Error
 		advice := "Check its certificate and its clock, and whether it belongs to another cluster. " + twoClusters
@@ -127,22 +125,23 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 const twoClusters = "Keep the data of both clusters. If `kv recover` or a restore has replaced one of them, stop the " +
 	"members of the old one. If the node began empty and needed -join instead of -bootstrap, its log says what to do."
 
-// forNewcomer gives a finding about two clusters some other advice, if a person reads it and the member is on
-// loopback. There the likely cause is a wrong folder, and not a recovery.
-func (v view) forNewcomer(m client.MemberStatus, f finding, advice string) finding {
-	if v.forPerson && v.isTyped && onLoopback(m.KVAddress) {
-		f.Advice = advice
+// twoClusters chooses the advice about two clusters. For a person whose member is on loopback, and in a playground, the
+// likely cause is a wrong folder, and not a recovery.
+func (v view) twoClusters(m client.MemberStatus, forOperator, forNewcomer string) string {
+	if (v.forPerson && v.isTyped && onLoopback(m.KVAddress)) || v.condition().Plays(m.Name) {
+		return forNewcomer
 	}
-	return f
+	return forOperator
 }
 
 // judgeJoin returns the finding about a member whose -join leads to another cluster. It is only a warning, because a
 // healthy cluster may have outlived the node at that address.
-func judgeJoin(name, address string) finding {
+func (v view) judgeJoin(m client.MemberStatus, address string) finding {
 	detail := "it was started with -join " + address + ", but another cluster answers there: " +
 		"the two do not share their keys"
-	return finding{warning, name, print.Visible(detail), "If " + name + " should be in that cluster, its output says " +
-		"how to move it. If the two clusters should stay separate, start " + name + " without -join."}
+	advice := "If " + m.Name + " should be in that cluster, its output says how to move it. " +
+		"If the two clusters should stay separate, start " + m.Name + " without -join."
+	return finding{warning, m.Name, print.Visible(detail), v.twoClusters(m, advice, condition.TwoClusters)}
 }
 
 // judgePeers returns the findings about the members' -peers, and about other clusters that they have heard.

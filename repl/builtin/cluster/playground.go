@@ -6,21 +6,12 @@ import (
 
 	"kv/internal/words"
 	"kv/node/playground"
-	"kv/proto/fault"
 	"kv/repl/condition"
 )
 
-// This file has the advice of `health` in a playground, where commands of the shell start and repair the nodes.
+// This file has the findings of `health` about a playground that cannot go on.
 
 const newPlayground = "To go on, start a new playground without the data of this one."
-
-// unlessFaulty returns advice about a network, or the command that repairs the faults of a playground's network.
-func (v view) unlessFaulty(advice string) string {
-	if v.playground != nil && len(v.playground.Network().Faults()) > 0 {
-		return "`heal` ends the faults."
-	}
-	return advice
-}
 
 // adviseOnSilence returns the line that follows the verdict of `health` if no node of a playground answers.
 func adviseOnSilence(p *playground.Cluster) string {
@@ -35,30 +26,6 @@ func adviseOnSilence(p *playground.Cluster) string {
 		}
 	}
 	return "\nNo election can ever succeed, unless members have joined from outside. " + newPlayground
-}
-
-// forNode gives the finding about an absent member other advice, if that member is a node of a playground.
-func (v view) forNode(i int, f finding) finding {
-	name := v.Members[i].Name
-	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
-	switch state := v.Faults.States[name]; {
-	case state == "": // it has joined from outside
-	case v.isLost(i) && v.lostMajority():
-		f.Advice = ""
-	case state == playground.Wiped:
-		f.Advice = fmt.Sprintf("It was wiped. If there is a leader, `remove %s` and `add %[1]s` replace it.", name)
-	case state == playground.Diverged:
-		f.Advice = fmt.Sprintf("It has diverged. If there is a leader, `wipe %s`, `remove %[1]s` and `add %[1]s` "+
-			"replace it.", name)
-	case v.isEmpty(i):
-		f.Advice = "An `add` is still running, and says what it is waiting for."
-	case state == playground.Running, state == playground.Joining, state == playground.Removed: // keep the advice
-	case state != playground.Paused && slices.ContainsFunc(v.playground.Faults(), breaksDisk):
-		f.Advice = fmt.Sprintf("`heal %s` repairs the disk, and then `start %[1]s` starts %[1]s again.", name)
-	default:
-		_, f.Advice = v.condition().Cause(name)
-	}
-	return f
 }
 
 // isLost reports whether a member is a node of a playground that never votes again. A member that answers is a node

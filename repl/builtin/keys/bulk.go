@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/internal/words"
+	"kv/node/playground"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	assessment "kv/repl/condition"
@@ -42,7 +43,7 @@ func (r read) saving(ctx context.Context, env *command.Env, keys client.Range) (
 	revision, ok := revisionWithAllWrites(ctx, env.Client, o.At, s)
 	if !ok {
 		lastResort := "stop this one and run `kv recover` on its data directory"
-		if env.Playground != nil {
+		if s.ClusterName == playground.ClusterName {
 			lastResort = "read what it has applied with `list -stale -at " + s.Member + "`"
 		}
 		return o, fmt.Errorf("%s has no leader and has not applied the last %s of its log, "+

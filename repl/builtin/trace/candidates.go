@@ -2,7 +2,6 @@ package trace
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
 	"kv/repl/condition"
-	"kv/repl/print"
 )
 
 // This file says why no candidate has won. To a candidate, a slow voter looks like one that is cut off. So the events
@@ -21,65 +19,32 @@ import (
 // measures are what the voters that answer have measured. The zero value knows nothing.
 type measures struct {
 	links cluster.Links
-	syncs map[string]time.Duration
-	// syncing are the voters whose longest sync has not ended.
-	syncing []string
+	// present is the condition of the cluster, with the round trips of those links.
+	present condition.Condition
 	// linked is what a playground knows of its network. It is nil elsewhere.
 	linked condition.Links
 }
 
-// readMeasuredRecord reads the record of all members. If enough voters answer to elect a leader, but they have none,
-// the record also has their measures.
+// readMeasuredRecord reads the record of all members. If they have no leader, the record also has their measures.
 func readMeasuredRecord(ctx context.Context, env *command.Env) (record, error) {
 	c := env.Client
 	r, err := readRecord(ctx, c, "", 0)
 	_, leader := historyOf(r).lastLeaders()
-	voters := r.answeringVoters()
-	if err != nil || leader.Term != 0 || len(voters) < quorum.Majority(r.voters) {
+	if err != nil || leader.Term != 0 {
 		return r, err
 	}
-	m := measures{links: cluster.CheckLinks(ctx, env, voters, voters), syncs: make(map[string]time.Duration)}
-	for _, a := range command.AskMembers(ctx, voters, c.Status) {
-		m.syncs[a.Member] = max(a.Value.SlowSync, a.Value.Stalled)
-		if a.Value.Stalled >= a.Value.SlowSync {
-			m.syncing = append(m.syncing, a.Member)
-		}
+	var m measures
+	voters := r.answeringVoters()
+	if len(voters) >= quorum.Majority(r.voters) {
+		m.links = cluster.CheckLinks(ctx, env, voters, voters)
 	}
+	present, _ := condition.In(env).Look(ctx, env) // the condition says if no member answers
+	m.present = m.links.AddTo(present)
 	if time.Since(r.now) > staleAfter {
 		r, err = readRecord(ctx, c, "", 0)
 	}
 	r.measures = m
 	return r, err
-}
-
-// delays returns clauses about the slowest disk and the slowest link of some voters, as far as those are slow.
-func (m measures) delays(voters []string) (clauses []string) {
-	var disk string
-	var link cluster.Link
-	for i, voter := range voters {
-		if m.syncs[voter] > m.syncs[disk] {
-			disk = voter
-		}
-		for _, other := range voters[:i] {
-			for _, l := range m.links.Between(voter, other) {
-				if l.RoundTrip() > link.RoundTrip() {
-					link = l
-				}
-			}
-		}
-	}
-	if m.syncs[disk] >= condition.SlowSync {
-		clause := fmt.Sprintf("a sync of %s took %v", disk, print.Duration(m.syncs[disk]))
-		if slices.Contains(m.syncing, disk) {
-			clause += " or more"
-		}
-		clauses = append(clauses, clause)
-	}
-	if link.RoundTrip() >= condition.SlowRoundTrip {
-		clauses = append(clauses, fmt.Sprintf("a round trip between %s and %s took %v",
-			link.From, link.GetMember(), print.Duration(link.RoundTrip())))
-	}
-	return clauses
 }
 
 // sayDelays names the slow disks and links of a majority that may be in contact. It reports whether there are any.
@@ -88,12 +53,13 @@ func (x *explanation) sayDelays(r record) bool {
 	mayWork := func(a, b string) bool {
 		return !slices.ContainsFunc(r.measures.links.Between(a, b), cluster.Link.Failed)
 	}
-	delays := r.measures.delays(voters)
-	if len(delays) == 0 || r.voters == 1 || cluster.LinkedGroup(voters, quorum.Majority(r.voters), mayWork) == nil {
+	delays := r.measures.present.Obstacles()
+	// While messages are held, no election runs, so a slow disk is not what delays one.
+	if len(delays) == 0 || r.measures.present.Held || cluster.LinkedGroup(voters, quorum.Majority(r.voters), mayWork) == nil {
 		return false
 	}
 	x.say("Enough voters answer, but elections are slow: %s.", strings.Join(delays, ", and "))
-	x.say("%s", condition.ElectionAdvice(r.votersOf(r.silent)))
+	x.say("%s", r.measures.present.Advise(condition.CauseSlowElection))
 	return true
 }
 
@@ -122,7 +88,7 @@ func (x *explanation) sayCandidates(r record, h *history) {
 		x.say(tooFew+"the other voters do not answer.", needed, r.voters, reached)
 	default:
 		x.say(tooFew+"no other answer reaches it in time.", needed, r.voters, reached)
-		x.say("`health` checks the links between the members. Very slow links need a longer -heartbeat-timeout.")
+		x.say("`health` checks the links. %s", r.measures.present.Advise(condition.CauseBadLinks))
 	}
 }
 

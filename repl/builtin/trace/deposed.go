@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/playground"
 	kvv1 "kv/proto/kv/v1"
 )
 
 // followsPaper asks a member whether it follows the paper's rules. Only the members of a playground can.
 func followsPaper(ctx context.Context, c *client.Client, clusterName string) bool {
-	if clusterName != "playground" {
+	if clusterName != playground.ClusterName {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // the member may be paused

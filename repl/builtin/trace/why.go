@@ -47,11 +47,7 @@ var why = &command.Command{
 		if len(r.measures.links) > 0 && time.Since(began) > lateNews { // an election may have ended meanwhile
 			now = <-presentCondition(ctx, env)
 		}
-		faults := condition.FaultsOf(env.Playground)
-		r.measures.linked = faults.Links
-		if faults.Held { // no election runs, so a slow disk is not what delays one
-			r.measures.syncs = nil
-		}
+		r.measures.linked = condition.FaultsOf(env.Playground).Links
 		r.refusing = condition.Names(now.Where(condition.Member.Refuses))
 		if env.Playground != nil {
 			a, isArranged := env.Playground.Arranged()

@@ -177,7 +177,7 @@ func (m moment) isCutOff(name string) bool {
 
 var claimsOnSpeed = []claim{
 	{"how long a sync takes", says(`WHO (has a slow disk|have slow disks): a sync takes TIME`,
-		`WHO its disk is slow: a sync takes TIME|a sync of WHO took TIME`),
+		`WHO its disk is slow: a sync takes TIME`),
 		func(m moment, s said) bool {
 			sync, margin := m.members[s.who].sync, measuring
 			if sync >= stallTimeout {
@@ -189,7 +189,7 @@ var claimsOnSpeed = []claim{
 		func(m moment, s said) bool { return m.members[s.who].sync > 0 }, noticing + remembering},
 	{"how long a round trip takes", says(`to WHO (is|are) slow: a round trip takes TIME`,
 		`WHO its link to the leader is slow: a round trip takes TIME`,
-		`round trip between NODE and WHO (takes|took) TIME`),
+		`round trip between NODE and WHO takes TIME`),
 		func(m moment, s said) bool {
 			took := m.roundTrip(append(s.node, m.leader)[0], s.who)
 			return s.isBetween(took-measuring, took+measuring+min(m.members[s.who].sync, heartbeatWait))

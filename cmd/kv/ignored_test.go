@@ -29,7 +29,7 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 		out, err    string // the whole output, and a part of the errors; "" for none
 	}{
 		{"", "repl ADDR put a 2", 2, "", "\n  kv -addr ADDR put a 2\n"},
-		{"\n# nothing\n", "repl ADDR SET a 1", 2, "", "`kv -addr ADDR put a 1`"},
+		{"\n# nothing\n", "repl ADDR SET a 1", 2, "", "`kv -addr ADDR put KEY VALUE`"},
 		{"", "repl ADDR demo.kv", 2, "", "-f demo.kv"},
 		{"", "repl leader", 2, "", "\n  kv leader\n"},
 		{"", "demo.kv -k", 2, "", "\n  kv repl -f demo.kv -k\n"},
@@ -87,7 +87,7 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 		{"", "repl -f DIR/arg.kv -- ADDR blue", 2, "", "write the address of the cluster before --"},
 
 		{"", "members localhost:8081", 2, "", "use -addr"},
-		{"", "delete user:1000 user:1001", 2, "", "delete user:1000; delete user:1001"},
+		{"", "delete user:1000 user:1001", 2, "", "delete KEY; delete OTHER"},
 		{"", "put url see http://db1:8080", 2, "", words.ShellWord("see http://db1:8080")},
 		{"", "get a -host db1", 2, "", "use -addr"},
 		{"", "-port 8081 get a", 2, "", "use -addr"},

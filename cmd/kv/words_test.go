@@ -38,9 +38,9 @@ func TestProgramsAtThePrompt(t *testing.T) {
 func TestFlagOfAnotherProgram(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"playground -data-dir lab": "use -data DIRECTORY",
-		"node -data lab":           "use -data-dir DIRECTORY",
-		"init -addr db1:8080":      "write HOST:PORT as an argument",
+		"playground -data-dir lab": "did you mean -data?",
+		"node -data lab":           "did you mean -data-dir?",
+		"init -addr db1:8080":      "usage: init HOST:PORT",
 		"version --json":           "write -o json",
 	} {
 		got, code := answerOf(t, strings.Fields(line)...)

@@ -59,18 +59,20 @@ func (c *Command) insteadOfFlag(name string, f *flag.FlagSet, line []string) str
 	return "here you can use " + words.List(own)
 }
 
-// nearFlags returns the flags that end with a name, or else the flag of which it may be a misspelling; "" for none.
+// nearFlags returns the flags whose names have a part more or less than a name, or else the flag of which it may be a
+// misspelling; "" for none.
 func nearFlags(f *flag.FlagSet, name string) string {
-	var names, longer []string
+	var names, similar []string
 	visible(f, func(f *flag.Flag) {
 		if len(name) > 3 || strings.HasPrefix(f.Name, name[:1]) { // -ttl is no slip for -all
 			names = append(names, f.Name)
 		}
-		if strings.HasSuffix(f.Name, "-"+name) { // as -kv-port for -port
-			longer = append(longer, f.Name)
+		// As -kv-port for -port, and -data for -data-dir.
+		if strings.HasSuffix(f.Name, "-"+name) || strings.HasPrefix(name, f.Name+"-") {
+			similar = append(similar, f.Name)
 		}
 	})
-	return cmp.Or(strings.Join(longer, " or -"), Nearest(name, names))
+	return cmp.Or(strings.Join(similar, " or -"), Nearest(name, names))
 }
 
 // lacksText reports whether a line has room for one more argument that is any text, as `put balance -x` has. A list of

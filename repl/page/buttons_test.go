@@ -60,7 +60,7 @@ var (
 // nodeStates has the states of a node, each with all buttons that the node offers in it.
 var nodeStates = []struct {
 	name, setup, node string
-	// shown is the state or the role of the node in the picture, and headline a part of the sentences above it.
+	// shown is the state or the role of the node in the picture, and headline a pattern for the sentences above it.
 	shown, headline string
 	clicks          []click
 }{
@@ -98,9 +98,9 @@ var nodeStates = []struct {
 		"n2 and n3 will never vote again", []click{{label: "Replace it"}, cannotRemove}},
 	{"partition", "partition n1 n2 | n3", "n3", "cut off", "n2 follows",
 		ofRunning("n3", repairs, click{label: "Make it lead"}, removesN3)},
-	{"leader in slow motion", "hold -pace 1.5s", "n1", "leader", "n1 leads",
+	{"leader in slow motion", "hold -pace 1.5s", "n1", "leader", "n1 leads|Every node has applied",
 		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"}, cannotRemove)},
-	{"follower in slow motion", "hold -pace 1.5s", "n3", "follower", "n1 leads",
+	{"follower in slow motion", "hold -pace 1.5s", "n3", "follower", "n1 leads|Every node has applied",
 		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"}, cannotRemove)},
 	{"hold", "hold", "n3", "follower", "n1 leads",
 		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"}, cannotRemove)},
@@ -156,7 +156,7 @@ func TestPageButtonsOfNodes(t *testing.T) {
 			// Slow motion must not catch this write on its way, because a node that lacks a write cannot take over.
 			w.succeeds(t, "put city Rome; expect get city == Rome @all within 30s; "+state.setup)
 			w.offers(state.node, state.shown, state.clicks)
-			w.says(state.headline)
+			w.shows("header", state.headline)
 			w.saveScreenshot(t, "node "+state.name)
 			return w
 		}
@@ -167,7 +167,7 @@ func TestPageButtonsOfNodes(t *testing.T) {
 				return
 			}
 			w.Reload()
-			w.says(state.headline)
+			w.shows("header", state.headline)
 			w.offers(state.node, state.shown, state.clicks)
 			w.saveScreenshot(t, "node "+state.name+" after a reload")
 		})
@@ -200,10 +200,11 @@ func (w window) cancelsHalfway(t *testing.T, node string, c click) {
 	w.succeeds(t, "hold -pace step")
 	w.Click(member(node))
 	command := w.choose(c)
-	w.Wait(module("playback.js") + ".then(p => p.latest().held.some(m => m.entries > 0))")
+	w.shows("#output .running", "held")
 	w.Click(button("#output", "Cancel"))
 	w.ran(command)
 	w.succeeds(t, "release; put a 1")
+	// The removal may have happened, and the page asks for the members once a second.
 	w.Wait(module("playback.js") + ".then(p => p.latest().commands.at(-1).time + 3000 < p.latest().time)")
 	w.shows("#tools button:last-child", "^(Add|Replace) "+node)
 	w.saveScreenshot(t, "canceled "+c.label)

@@ -203,7 +203,7 @@ func (w window) cancelsHalfway(t *testing.T, node string, c click) {
 	w.shows("#output .running", "held")
 	w.Click(button("#output", "Cancel"))
 	w.ran(command)
-	w.succeeds(t, "release; put a 1")
+	w.succeeds(t, "release; heal; put a 1")
 	// The removal may have happened, and the page asks for the members once a second.
 	w.Wait(module("playback.js") + ".then(p => p.latest().commands.at(-1).time + 3000 < p.latest().time)")
 	w.shows("#tools button:last-child", "^(Add|Replace) "+node)

@@ -103,7 +103,8 @@ var nodeStates = []struct {
 	{"follower in slow motion", "hold -pace 1.5s", "n3", "follower", "n1 leads|Every node has applied",
 		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"}, cannotRemove)},
 	{"hold", "hold", "n3", "follower", "n1 leads",
-		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"}, cannotRemove)},
+		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"},
+			cannotRemove)},
 }
 
 // succeeds runs a line, and fails the test unless its exit code is 0.
@@ -145,8 +146,8 @@ func (w window) choose(c click) (command string) {
 	return command
 }
 
-// TestPageButtonsOfNodes: in each state of a node, each of its buttons does what its label says, or is disabled. After a
-// reload the page says and offers the same.
+// TestPageButtonsOfNodes: in each state of a node, each of its buttons does what its label says, or is disabled.
+// After a reload the page says and offers the same.
 func TestPageButtonsOfNodes(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()

@@ -56,7 +56,7 @@ func TestDeadLeaderIsStillFollowed(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		run := failing(t, "kill n2; hold -pace step; kill n1 -y")
-		for line, want := range map[string]string{"put a 1": "No election can succeed", "get a": "cannot be reached"} {
+		for line, want := range map[string]string{"put a 1": "No majority: n1 and n2", "get a": "cannot be reached"} {
 			got := strings.Join(strings.Fields(run(line)), " ")
 			if !strings.Contains(got, want) || strings.Contains(got, "dialing") {
 				t.Errorf("%s: %s", line, got)

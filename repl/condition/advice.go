@@ -24,7 +24,8 @@ var (
 	// These are the states of a node. A real cluster cannot tell all of them apart.
 	isStarting = Cause{"Wait until WHO {has|have} started.", "Wait until WHO {has|have} started."}
 	isDown     = Cause{"Start WHO.", "`start NODES` starts WHO again."}
-	isSilent   = Cause{"Check the network, and whether WHO {runs|run}.", "REPAIR"}
+	isSilent   = Cause{"Check the network, and whether WHO {runs|run}.",
+		"If WHO {is|are} paused, `resume NODES` helps, and otherwise `start NODES`."}
 	isPaused   = Cause{played: "`resume NODES` lets WHO go on."}
 	hasCrashed = Cause{played: "`heal{ NODES|}` repairs the disk, and then `start NODES` starts WHO again."}
 	isRemoved  = Cause{played: "`wipe WHO` and then `add WHO` bring WHO back as a new node."}
@@ -60,7 +61,8 @@ var (
 	CauseFewVoters    = Cause{"Add members until there are three: see `kv help node`.",
 		"Add members until there are three: `add` starts one."}
 	CauseSlowElection = Cause{
-		"If no election succeeds, bring back any missing voters, or start the members with a longer -heartbeat-timeout.",
+		"If no election succeeds, bring back any missing voters, " +
+			"or start the members with a longer -heartbeat-timeout.",
 		"If no election succeeds, `heal` ends the faults."}
 )
 

@@ -112,11 +112,10 @@ func (c Condition) causeOf(name string) Cause {
 		return isDown
 	case m.Trouble == Starting:
 		return isStarting
-	case m.Trouble == CutOff, m.err == nil && m.Trouble != Empty && c.Plays(name):
+	case m.Trouble == Empty:
+	case m.Trouble == CutOff, state != "", m.err == nil && c.Plays(name):
 		return CauseCutOff
-	case m.err != nil && state == "" && c.Plays(name): // only a pause keeps a node of a playground from answering
-		return isPaused
-	case m.Trouble == Down, m.Trouble == Silent:
+	case m.Trouble == Down, m.Trouble == Silent, c.Plays(name):
 		return isSilent
 	}
 	return Cause{}

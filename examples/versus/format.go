@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -38,8 +39,8 @@ func (r *results) write(w io.Writer) error {
 // head describes what was measured, and how.
 func (r *results) head() []string {
 	lines := []string{
-		fmt.Sprintf("%s, %s; clients and all members on this machine, every write synced",
-			time.Now().Format(time.DateOnly), machine()),
+		fmt.Sprintf("%s, %s/%s, %d cores, %s; clients and all members on this machine, every write synced",
+			time.Now().Format(time.DateOnly), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version()),
 		"median (minimum–maximum); ratios compare runs that followed each other",
 	}
 	if r.MemoryDisk {

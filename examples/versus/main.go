@@ -8,19 +8,17 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"log"
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
-	"time"
 )
 
 func main() {
+	log.SetFlags(log.Ltime)
 	runAsChild()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -28,9 +26,7 @@ func main() {
 	cfg.define(flag.CommandLine)
 	flag.Parse()
 	if err := run(ctx, &cfg, os.Stdout); err != nil {
-		fmt.Fprintf(os.Stderr, "versus: %v\n", err)
-		stop()
-		os.Exit(1)
+		log.Fatalf("versus: %v", err)
 	}
 }
 
@@ -73,10 +69,4 @@ func run(ctx context.Context, cfg *config, out io.Writer) error {
 }
 
 // say reports progress on standard error.
-func say(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, time.Now().Format("15:04:05 ")+format+"\n", args...)
-}
-
-func machine() string {
-	return fmt.Sprintf("%s/%s, %d cores, %s", runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), runtime.Version())
-}
+func say(format string, args ...any) { log.Printf(format, args...) }

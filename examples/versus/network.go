@@ -54,10 +54,8 @@ func startNetwork(roundTrip time.Duration) (*network, error) {
 }
 
 func (n *network) stop() {
-	if n != nil {
-		n.orders.Close()
-		n.cmd.Wait()
-	}
+	n.orders.Close()
+	n.cmd.Wait()
 }
 
 func (n *network) send(o order) error {

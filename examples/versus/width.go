@@ -17,9 +17,6 @@ import (
 // widthGroup measures allRows at two sizes.
 const widthGroup = "width"
 
-// A short row is repeated for -duration, up to maxRepeats times.
-const maxRepeats = 25
-
 // cost is what one run of a row has used.
 type cost struct {
 	program, servers time.Duration // processor time
@@ -70,10 +67,19 @@ func sizeOf(cfg *config, w row, large bool) int {
 	return n
 }
 
-// measureRow runs a row on the systems, in turn.
+// measureRow runs a row on the systems, in turn. A short row is repeated for -duration.
 func measureRow(ctx context.Context, cfg *config, desks []*desk, w row, large bool, r *results) error {
-	n, began := sizeOf(cfg, w, large), time.Now()
-	for pair := 0; pair == 0 || (pair < maxRepeats && time.Since(began) < cfg.duration); pair++ {
+	n := sizeOf(cfg, w, large)
+	for _, d := range desks {
+		if w.given == "" && d.keys != n {
+			if err := d.prepare(ctx, keys, n); err != nil {
+				return fmt.Errorf("put %d keys into %s: %w", n, d.name, err)
+			}
+			d.keys = n
+		}
+	}
+	began := time.Now()
+	for pair := 0; pair == 0 || time.Since(began) < cfg.duration; pair++ {
 		for _, d := range inTurn(desks, pair) {
 			line := w.kv
 			if d.isEtcd() {
@@ -103,22 +109,19 @@ type desk struct {
 	keys     int   // that the store has for rows without given; 0 if another row has run since
 }
 
-// measure prepares the store for a line, and runs the line.
+// measure runs a line, after given unless that is "".
 func (d *desk) measure(ctx context.Context, given, line string, n int) (cost, error) {
-	if given != "" || d.keys != n {
-		d.keys = 0
-		if err := d.prepare(ctx, cmp.Or(given, keys), n); err != nil {
+	if given != "" {
+		if err := d.prepare(ctx, given, n); err != nil {
 			return cost{}, fmt.Errorf("prepare: %w", err)
 		}
-	}
-	if given == "" {
-		d.keys = n
 	}
 	return d.run(ctx, line, n)
 }
 
 // prepare empties the store, runs a line, and waits until the servers have done what it has left to do.
 func (d *desk) prepare(ctx context.Context, line string, n int) error {
+	d.keys = 0
 	if err := cmp.Or(d.empty(ctx), d.writeKeys(n)); err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ type Recorder struct {
 	leaderTerm uint64                   // guarded by mu; the term of leader
 	highest    consensus.HigherTerm     // guarded by mu
 	forced     consensus.ElectionForced // guarded by mu; the election that is about to start
+	forcedAt   time.Time                // guarded by mu; when the member decided on that election
 	requested  map[bool]time.Time       // guarded by mu; when votes, or pre-votes (true), were requested in term
 	votes      []string                 // guarded by mu; received in term
 	quorumLost bool                     // guarded by mu
@@ -62,7 +63,7 @@ func (r *Recorder) Observe(event consensus.Event) {
 	case consensus.LeaderChanged:
 		r.leaderChanged(e)
 	case consensus.ElectionForced:
-		r.forced = e
+		r.forced, r.forcedAt = e, time.Now()
 	case consensus.ElectionNotStarted:
 		r.forced = consensus.ElectionForced{}
 	case consensus.HandedOver:
@@ -136,6 +137,9 @@ func (r *Recorder) startCandidacy(term uint64) {
 // explainCandidate sets why the member starts an election.
 func (r *Recorder) explainCandidate(ev *kvv1.Event, lastContact time.Time) {
 	switch {
+	case r.forced.Cause == kvv1.Event_CAUSE_LEADER_EXITED && time.Since(r.forcedAt) > r.timeout:
+		// The election has waited for the member's disk, and the leader may have started again since.
+		ev.Cause, ev.Peer = kvv1.Event_CAUSE_ELECTION_TIMEOUT, r.forced.Peer
 	case r.forced.Cause != 0:
 		ev.Cause, ev.Peer = r.forced.Cause, r.forced.Peer
 		exited := ev.Cause == kvv1.Event_CAUSE_LEADER_EXITED && !lastContact.IsZero()

@@ -114,6 +114,22 @@ func TestCandidateTellsSilenceOfExitedLeader(t *testing.T) {
 	})
 }
 
+// The leader refuses a connection, but the member's disk delays the election. The leader may run again by then.
+func TestCandidateTellsNoOldRefusal(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		events := NewEvents("n1")
+		r := NewRecorder(events, "n1", time.Second)
+		r.Observe(consensus.ElectionForced{Cause: kvv1.Event_CAUSE_LEADER_EXITED, Peer: "n2"})
+		time.Sleep(7 * time.Second)
+		r.Observe(consensus.RoleChanged{Role: candidate, Term: 3, LastContact: time.Now()})
+		all, _ := readAll(events, 0)
+		if len(all) != 1 || all[0].GetCause() != kvv1.Event_CAUSE_ELECTION_TIMEOUT || all[0].GetDurationNs() != 0 {
+			t.Errorf("the events are %v", all)
+		}
+	})
+}
+
 // The member decides to start an election while its disk hangs. The append that it was storing ends first.
 func TestCandidateTellsNoSilenceAfterALateContact(t *testing.T) {
 	t.Parallel()

@@ -27,6 +27,8 @@ func mayRepeat(ev *kvv1.Event) bool {
 		return true
 	case kvv1.Event_KIND_SNAPSHOT_SENT, kvv1.Event_KIND_SNAPSHOT_INSTALLED:
 		return ev.GetFailure() != nil
+	case kvv1.Event_KIND_TRANSFER_REQUESTED: // a client repeats its request while a transfer is under way
+		return ev.GetCause() != kvv1.Event_CAUSE_SLOW_DISK
 	default:
 		return false
 	}

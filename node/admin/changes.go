@@ -162,7 +162,9 @@ func (s *Service) TransferLeadership(ctx context.Context, req *kvv1.TransferLead
 		return &kvv1.TransferLeadershipResponse{Header: m.CurrentHeader(), Leader: members.LeaderMessage(leader)}
 	}
 	if m.Consensus.IsLeader() {
-		m.Record(&kvv1.Event{Kind: kvv1.Event_KIND_TRANSFER_REQUESTED, Peer: req.GetName()})
+		if req.GetName() != m.Self.GetName() { // a client repeats a slow transfer, and then reaches the new leader
+			m.Record(&kvv1.Event{Kind: kvv1.Event_KIND_TRANSFER_REQUESTED, Peer: req.GetName()})
+		}
 		if err := m.Consensus.Transfer(ctx, req.GetName()); err != nil {
 			return nil, err
 		}

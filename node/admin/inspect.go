@@ -42,8 +42,9 @@ func (s *Service) LogEntries(_ context.Context, req *kvv1.LogEntriesRequest) (*k
 		return nil, err
 	}
 	status := m.Consensus.Status()
-	resp.Header, resp.Role, resp.CommitIndex, resp.SnapshotIndex = m.CurrentHeader(), status.Role, status.CommitIndex, status.SnapshotIndex
+	resp.Header, resp.Role, resp.SnapshotIndex = m.CurrentHeader(), status.Role, status.SnapshotIndex
 	resp.AppliedIndex = resp.GetHeader().GetAppliedIndex()
+	resp.CommitIndex = max(status.CommitIndex, resp.GetAppliedIndex()) // as in Status
 	resp.Progress = m.Consensus.RaftState(status.Role, status.Term).GetFollowers()
 	return resp, nil
 }

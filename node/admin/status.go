@@ -77,7 +77,9 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	if errors.Is(s.cfg.Node.Err(), kverr.ErrRemoved) {
 		resp.Role = kvv1.Role_ROLE_REMOVED
 	}
-	resp.CommitIndex, resp.LastLogIndex, resp.LastSnapshotIndex = status.CommitIndex, status.LastIndex, status.SnapshotIndex
+	// The Raft library begins with commit index 0, also after a snapshot. But all that is applied is committed.
+	resp.CommitIndex = max(status.CommitIndex, resp.GetHeader().GetAppliedIndex())
+	resp.LastLogIndex, resp.LastSnapshotIndex = status.LastIndex, status.SnapshotIndex
 	resp.Raft = m.Consensus.RaftState(resp.GetRole(), resp.GetHeader().GetTerm())
 	resp.Freshness = m.Freshness()
 	resp.StalledMs, resp.SlowSyncMs = uint64(status.Stalled.Milliseconds()), uint64(status.SlowSync.Milliseconds())

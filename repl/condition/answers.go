@@ -29,7 +29,7 @@ func IsUnready(err error) bool { return errors.Is(err, client.ErrNoLeader) }
 // Unapplied returns how many entries of its log a member has not applied since it started. A member learns only from a
 // leader that those entries are committed. Until then, its stale reads lack them.
 func Unapplied(s client.Status) uint64 {
-	knowsCommit := s.CommitIndex > 0 && !s.Freshness.NeverContacted
+	knowsCommit := s.Freshness.CommitIndex > 0 && !s.Freshness.NeverContacted
 	if knowsCommit || s.AppliedIndex > s.LastSnapshotIndex || s.LastLogIndex < s.AppliedIndex {
 		return 0
 	}

@@ -44,7 +44,8 @@ func isRoutine(cluster *playground.Cluster, message faultnet.Message) bool {
 	case message.Term < term: // only the answer to an append reaches the old leader
 		return message.Kind == faultnet.Heartbeat
 	default:
-		return message.Term == term && message.From == leader && message.Index <= status.GetCommitIndex()
+		knowsCommit := message.Index <= status.GetFreshness().GetCommitIndex()
+		return message.Term == term && message.From == leader && knowsCommit
 	}
 }
 

@@ -31,8 +31,8 @@ var arrange = &command.Command{
 		"Logs that break a rule of Raft are refused with the reason. If no leader can have won a term, kv\n" +
 		"warns, and says if more nodes make the logs possible. Logs without a warning may still be impossible.\n" +
 		"\n" +
-		"Entry 1 names the members, so all logs must begin with the same term, and entry 1 is applied,\n" +
-		"although commitIndex begins at 0. Entry 7 of term 5 is `put e7 t5`. Each new leader adds two entries.\n" +
+		"Entry 1 names the members, so all logs must begin with the same term, and entry 1 is committed\n" +
+		"from the start. Entry 7 of term 5 is `put e7 t5`. Each new leader adds two entries.\n" +
 		"\n" +
 		"With -paper, the nodes elect as in figure 2 of the Raft paper: they ask for no pre-votes, wait for their\n" +
 		"timers even if the leader was killed, and vote although they know a leader. Unlike in the paper, a\n" +

@@ -145,7 +145,8 @@ func (v view) judgeEtcdMember(i int) (found []finding) {
 	return found
 }
 
-// successor returns the follower that has applied most. etcd's leader does not choose one itself.
+// successor returns the follower that has applied most. etcd's leader does not choose one itself, and in
+// slow motion kv's leader would not name it in time.
 func successor(ctx context.Context, env *command.Env) (string, error) {
 	v, err := look(ctx, env)
 	if err != nil {

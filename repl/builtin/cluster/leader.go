@@ -84,7 +84,8 @@ var transfer = &command.Command{
 		"Without MEMBER the leader chooses the voter with the most complete log.",
 	Example: "transfer n2",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		if len(args) == 0 && env.Client.IsEtcd(ctx) {
+		_, isSlow := lab.MotionOf(env).Pace() // awaitSlowTransfer has to know the member
+		if len(args) == 0 && (isSlow || env.Client.IsEtcd(ctx)) {
 			next, err := successor(ctx, env)
 			if err != nil {
 				return nil, err

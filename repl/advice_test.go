@@ -15,7 +15,6 @@ import (
 	"kv/node/playground"
 	"kv/proto/fault"
 	"kv/repl/builtin/cluster"
-	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
 	"kv/repl/shelltest/transcript"
@@ -145,7 +144,7 @@ func namedIn(a answer, it string) (lines []string) {
 // hasFault reports whether the cluster has a fault. One that has left the cluster with a removed node does not count.
 func (n *newcomer) hasFault() bool {
 	p := n.shell.Env.Playground
-	counts := func(f fault.Fault) bool { return f.Node == "" || slices.Contains(condition.VotersOf(p), f.Node) }
+	counts := func(f fault.Fault) bool { return f.Node == "" || slices.Contains(p.Voters(), f.Node) }
 	return slices.ContainsFunc(p.Faults(), counts)
 }
 

@@ -6,8 +6,10 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"kv/node"
+	"kv/proto/fault"
 )
 
 // Add starts a new node, which joins the cluster as a learner and is promoted once it has caught up.
@@ -22,7 +24,11 @@ func (c *Cluster) Add(ctx context.Context, name string) (added string, votes boo
 	if err != nil {
 		return "", false, err
 	}
-	if err := c.join(ctx, s, n, addrs); err != nil {
+	// A node that the leader has accepted cannot be interrupted while it stores that, so a slow disk is not awaited.
+	joined := make(chan error, 2)
+	go func() { joined <- c.join(ctx, s, n, addrs) }()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, func() { joined <- nil }) })()
+	if err := <-joined; err != nil {
 		return "", false, fmt.Errorf("add %s: %w", s.name, err)
 	}
 	return s.name, n.AwaitVoter(ctx) == nil, nil
@@ -39,7 +45,9 @@ func (c *Cluster) openNew(name string) (*slot, *node.Node, error) {
 		return nil, nil, err
 	}
 	s.mu.Lock()
+	s.disk.Slow(0) // nothing can interrupt the start, and all that asks for the node's state waits for it
 	err = c.open(s, false)
+	s.change(func(fault.Fault) bool { return false }) // applies the faults again
 	n := s.node
 	s.mu.Unlock()
 	if err != nil {
@@ -115,14 +123,11 @@ func (c *Cluster) undoAdd(s *slot, n *node.Node) {
 	if s.node != n {
 		return
 	}
-	if s.node != nil {
-		s.release()
+	_ = s.wipe() // it had no data
+	if s.known {
+		_ = os.Mkdir(s.dir, 0o700) // as in Wipe
+		return
 	}
-	_ = os.RemoveAll(s.dir) // it had no data
-	_ = s.disk.Forget()
-	s.state = Wiped
-	if !s.known {
-		s.freePorts()
-		delete(c.nodes, s.name)
-	}
+	s.freePorts()
+	delete(c.nodes, s.name)
 }

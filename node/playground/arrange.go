@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
-
 	"kv/node/storage"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
@@ -89,13 +88,13 @@ func (c *Cluster) startArranged(slots []*slot, a Arrangement) error {
 		}
 		configs = append(configs, cfg)
 	}
-	cluster := c.describeForLogs(configs, a.highestTerm())
+	cluster := c.newArrangedCluster(configs, a.highestTerm())
 	errs := make([]error, len(slots))
 	var starting sync.WaitGroup
 	for i, s := range slots {
 		starting.Go(func() {
 			options := storage.Options{SegmentBytes: configs[i].SegmentBytes}
-			err := cluster.Write(s.dir, cluster.Members[i], a.Logs[i], options)
+			err := cluster.writeDir(s.dir, cluster.Members[i], a.Logs[i], options)
 			if err == nil {
 				s.mu.Lock()
 				err = c.run(s, configs[i])
@@ -128,10 +127,10 @@ func (s *slot) abandon(cfg node.Config) {
 	_ = s.erase()                                           // the next Reset reports a directory that stays
 }
 
-// describeForLogs returns a new cluster of prepared nodes, which are in a term.
-func (c *Cluster) describeForLogs(configs []node.Config, term uint64) prefillCluster {
+// newArrangedCluster returns a new cluster of prepared nodes, which are in a term.
+func (c *Cluster) newArrangedCluster(configs []node.Config, term uint64) arrangedCluster {
 	first := configs[0]
-	cluster := prefillCluster{
+	cluster := arrangedCluster{
 		ID: fmt.Sprintf("%s%08x", c.idPrefix, rand.Uint32()), Name: first.ClusterName, Term: term, Now: time.Now(),
 		Version:    min(cmp.Or(first.MaxClusterVersion, node.ProtocolVersion), node.ProtocolVersion),
 		QuotaBytes: cmp.Or(first.QuotaBytes, defaultQuotaBytes),

@@ -7,7 +7,6 @@ import (
 
 	"kv/internal/quorum"
 	"kv/internal/words"
-
 	"kv/proto/kverr"
 )
 
@@ -33,7 +32,7 @@ type Arrangement struct {
 func (a Arrangement) Stores(key string, value []byte) bool {
 	for _, log := range a.Logs {
 		for i := 1; i < len(log); i++ {
-			k, v := prefillPut(uint64(i+1), log[i])
+			k, v := arrangedPut(uint64(i+1), log[i])
 			if k == key && v == string(value) {
 				return true
 			}

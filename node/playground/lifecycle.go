@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"kv/node/members/safeguard"
@@ -111,15 +112,11 @@ func (c *Cluster) Stop(ctx context.Context, name string) error {
 			return &StateError{s.name, state, why}
 		}
 		c.records.act(time.Now(), kvv1.Event_ACTION_STOP, name)
-		s.stop(ctx)
+		s.node.Stop(ctx)
+		s.release()
+		s.state = Stopped
 		return nil
 	})
-}
-
-func (s *slot) stop(ctx context.Context) {
-	s.node.Stop(ctx)
-	s.release()
-	s.state = Stopped
 }
 
 // Kill ends a node as a power cut does: its connections break, and unsynced writes are lost. It also ends
@@ -152,13 +149,11 @@ func (s *slot) loseUnsynced() error {
 
 // Start starts a node that was stopped or killed or has failed, with its old data and ports.
 func (c *Cluster) Start(_ context.Context, name string) error {
-	return c.with(name, func(s *slot, state State, why error) error { return c.start(s, state, why) })
+	return c.with(name, c.start)
 }
 
 func (c *Cluster) start(s *slot, state State, why error) error {
-	switch state {
-	case Stopped, Killed, Failed:
-	default:
+	if state != Stopped && state != Killed && state != Failed {
 		return &StateError{s.name, state, why}
 	}
 	if c.closing.Err() != nil {
@@ -182,20 +177,35 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 // cluster, and Add adds the node as a new one.
 func (c *Cluster) Wipe(_ context.Context, name string) error {
 	return c.with(name, func(s *slot, state State, why error) error {
-		switch state {
-		case Running:
-			return fmt.Errorf("%w: stop or kill it first", &StateError{name, state, why})
-		case Paused, Wiped:
-			return &StateError{name, state, why}
+		if err := checkWipe(s, state, why); err != nil {
+			return err
 		}
 		c.records.act(time.Now(), kvv1.Event_ACTION_WIPE, name)
-		if s.node != nil {
-			s.release()
-		}
-		if err := removeAll(s.dir); err != nil {
+		if err := s.wipe(); err != nil {
 			return fmt.Errorf("wipe %s: %w", name, err)
 		}
-		s.state = Wiped
-		return s.disk.Forget()
+		return os.Mkdir(s.dir, 0o700) // the empty directory tells the next Open of the node
 	})
+}
+
+// CheckWipe returns why Wipe would refuse a node.
+func (c *Cluster) CheckWipe(name string) error { return c.with(name, checkWipe) }
+
+func checkWipe(s *slot, state State, why error) error {
+	switch state {
+	case Running:
+		return fmt.Errorf("%w: stop or kill it first", &StateError{s.name, state, why})
+	case Paused, Wiped:
+		return &StateError{s.name, state, why}
+	}
+	return nil
+}
+
+// wipe kills a node and deletes its data. s.mu is held.
+func (s *slot) wipe() error {
+	if s.node != nil {
+		s.release()
+	}
+	s.state = Wiped
+	return errors.Join(removeAll(s.dir), s.disk.Forget())
 }

@@ -192,8 +192,9 @@ func TestAddWipedNode(t *testing.T) {
 		}
 		must(t, c.Kill(ctx, victim))
 		must(t, c.Wipe(testContext(t), victim))
-		if _, err := os.Stat(c.dir + "/" + victim); err == nil || info(c, victim).State != Wiped {
-			t.Error("the directory still exists")
+		left, err := os.ReadDir(c.dir + "/" + victim)
+		if err != nil || len(left) > 0 || info(c, victim).State != Wiped {
+			t.Errorf("the directory has %v: %v", left, err)
 		}
 		if err := c.Start(ctx, victim); wrongState(err) != Wiped {
 			t.Errorf("start: %v", err)
@@ -291,12 +292,12 @@ func TestReopenPlayground(t *testing.T) {
 		waitFor(t, c, "n3 to learn that it was removed", func() bool { return info(c, "n3").State == Removed })
 		must(t, c.Wipe(testContext(t), "n3"))
 		must(t, c.Close())
-		if left, err := os.ReadDir(dir); err != nil || len(left) != 3 {
-			t.Errorf("%d directories left, %v, want 3", len(left), err)
+		if left, err := os.ReadDir(dir); err != nil || len(left) != 4 {
+			t.Errorf("%d directories left, %v, want 4", len(left), err)
 		}
 		c = open()
-		if got := c.Names(); !slices.Equal(got, []string{"n1", "n2", "n4"}) || info(c, "n1").State != Removed {
-			t.Errorf("nodes %q, n1 is %s", got, info(c, "n1").State)
+		if len(c.Names()) != 4 || info(c, "n1").State != Removed || info(c, "n3").State != Wiped {
+			t.Errorf("the nodes are %+v", c.Nodes())
 		}
 		get(t, dial(t, c), "k", "v")
 		must(t, c.Wipe(testContext(t), "n1"))

@@ -1,15 +1,15 @@
 package playground
 
 import (
-	"context"
 	"errors"
-	"strings"
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
-	"kv/proto/kverr"
 )
 
 // A node that has failed to start leaves its ports to the next try. The ports are real ones, because a test's network
@@ -32,21 +32,49 @@ func TestFailedAddClosesItsPorts(t *testing.T) {
 	}
 }
 
-func TestOpenWithWipedMajority(t *testing.T) {
+// reopenAfterWipe wipes nodes of a cluster of three, calls meanwhile after it is closed, and opens its directory again.
+func reopenAfterWipe(t *testing.T, nodes int, meanwhile func(dir string), wiped ...string) *Cluster {
+	c := newCluster(t, 3, nil)
+	for _, name := range wiped {
+		must(t, c.Kill(testContext(t), name))
+		must(t, c.Wipe(testContext(t), name))
+	}
+	must(t, c.Close())
+	meanwhile(c.dir)
+	began := time.Now()
+	c, err := Open(testContext(t), Config{Dir: c.dir, Nodes: nodes, Tune: forTest(t, nil)})
+	must(t, err)
+	t.Cleanup(func() { c.Close() })
+	if isLost := len(wiped) > 1; c.IsMajorityWiped() != isLost || (isLost && time.Since(began) > time.Second) {
+		t.Errorf("without %v, Open takes %v, and IsMajorityWiped is %t", wiped, time.Since(began), !isLost)
+	}
+	return c
+}
+
+func TestOpenRemembersWipedNodes(t *testing.T) {
 	t.Parallel()
-	testsched.Virtual(t, func(t *testing.T) {
-		c := newCluster(t, 3, nil)
-		for _, name := range []string{"n2", "n3"} {
-			must(t, c.Kill(testContext(t), name))
-			must(t, c.Wipe(testContext(t), name))
-		}
-		must(t, c.Close())
-		_, err := Open(testContext(t), Config{Dir: c.dir, Tune: forTest(t, nil)})
-		if !errors.Is(err, context.DeadlineExceeded) || err.Error() != "the nodes in "+c.dir+" elect no leader" {
-			t.Errorf("the error is %v", err)
-		}
-		if advice := kverr.AdviceOf(err); !strings.HasSuffix(advice, "use a new directory.") {
-			t.Errorf("the advice is %q", advice)
-		}
-	})
+	for _, wiped := range [][]string{{"n1"}, {"n2", "n3"}, {"n1", "n2"}} {
+		testsched.Virtual(t, func(t *testing.T) {
+			c := reopenAfterWipe(t, 3, func(string) {}, wiped...)
+			for _, name := range wiped {
+				if n, err := c.Describe(name); err != nil || n.State != Wiped {
+					t.Errorf("%s is %q: %v", name, n.State, err)
+				}
+			}
+		})
+	}
+}
+
+// Release 0.10.7 leaves no directory of a wiped node.
+func TestOpenWithoutDirectoriesOfWipedNodes(t *testing.T) {
+	t.Parallel()
+	for _, wiped := range [][]string{{"n3"}, {"n2", "n3"}} {
+		testsched.Virtual(t, func(t *testing.T) {
+			reopenAfterWipe(t, 0, func(dir string) {
+				for _, name := range wiped {
+					must(t, os.Remove(filepath.Join(dir, name)))
+				}
+			}, wiped...)
+		})
+	}
 }

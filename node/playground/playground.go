@@ -8,17 +8,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"kv/internal/quorum"
 	"kv/internal/safefile"
 	"kv/internal/wait"
 	"kv/node"
@@ -75,6 +75,7 @@ type Cluster struct {
 	closing    context.Context // ends when Close begins
 	beginClose context.CancelFunc
 	arranged   atomic.Pointer[Arrangement] // nil for an ordinary cluster
+	heartbeat  atomic.Int64                // see HeartbeatTimeout
 
 	mu      sync.Mutex
 	nodes   map[string]*slot // guarded by mu
@@ -82,7 +83,8 @@ type Cluster struct {
 }
 
 // Open starts the nodes and returns once all of them are voters, or with an error when ctx ends. In an
-// existing directory, nodes that were removed from the cluster have the state Removed.
+// existing directory, nodes that were removed or wiped have those states again. If most voters were wiped, Open does
+// not wait for a leader.
 func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	c := &Cluster{cfg: cfg, dir: cfg.Dir, nodes: make(map[string]*slot), retired: make(map[string]*slot)}
 	c.closing, c.beginClose = context.WithCancel(context.Background())
@@ -95,7 +97,8 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 			return nil, fmt.Errorf("create the directory of the playground: %w", err)
 		}
 		c.dir = c.temporary.Path
-	} else if err := c.checkUnused(); err != nil {
+	}
+	if err := c.checkUnused(); err != nil {
 		c.net.Close()
 		return nil, err
 	}
@@ -104,14 +107,16 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 			c.Close()
 		}
 	}()
-	names, founder, err := c.names()
+	names, wiped, founder, err := c.names()
 	if err != nil {
 		return nil, err
 	}
+	for _, name := range slices.Concat(names, wiped) {
+		c.nodes[name] = c.newSlot(name)
+		c.nodes[name].known = true
+	}
 	for _, name := range names {
-		s := c.newSlot(name)
-		s.known = true
-		c.nodes[name] = s
+		s := c.nodes[name]
 		err := c.open(s, name == founder)
 		if errors.Is(err, kverr.ErrRemoved) {
 			s.state = Removed
@@ -119,71 +124,56 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
-	err = c.assemble(ctx)
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.Temporary() && c.Leader() == "" {
-		err = kverr.From(err).Withf("the nodes in %s elect no leader", c.dir).
-			WithAdvice("If most of them were wiped, no election can ever succeed: use a new directory.")
+	if c.IsMajorityWiped() {
+		return c, nil
 	}
-	return c, err
+	return c, c.assemble(ctx)
 }
 
 // checkUnused returns an error if another playground runs in Dir. Its trash must not be taken for a leftover.
 func (c *Cluster) checkUnused() error {
 	for _, name := range allNames {
 		dir := filepath.Join(c.dir, name)
-		if !storage.HasIdentity(dir) {
-			continue
-		}
-		d, err := storage.OpenDir(dir, nil)
-		if errors.Is(err, storage.ErrLocked) {
-			return fmt.Errorf("start %s: %w", name, err)
-		}
-		if err == nil { // the start of the node reports other errors
-			d.Close()
+		if _, inUse, _ := storage.Inspect(dir); inUse { // the start of the node reports other errors
+			return fmt.Errorf("start %s: data directory %s is %w", name, dir, storage.ErrLocked)
 		}
 	}
 	return nil
 }
 
-// names returns the names of the nodes in Dir, or of new ones, and which of them bootstraps the cluster, ""
-// if it exists.
-func (c *Cluster) names() (names []string, founder string, err error) {
-	count, founded := c.cfg.Nodes, false
+// names returns the nodes to start, which are those in Dir or new ones, and the nodes in Dir that were wiped. founder
+// bootstraps the cluster, and is "" if the cluster exists.
+func (c *Cluster) names() (names, wiped []string, founder string, err error) {
+	founder = allNames[0]
 	for _, name := range allNames {
 		dir := filepath.Join(c.dir, name)
+		files, err := os.ReadDir(dir)
+		if err == nil && len(files) == 0 {
+			wiped = append(wiped, name)
+		}
 		if !storage.HasIdentity(dir) {
 			continue
 		}
 		names = append(names, name)
 		// The first node may have a log and no cluster yet. Bootstrapping it again is safe.
 		if name != allNames[0] && storage.HasLog(dir) {
-			founded = true
+			founder = ""
 		}
 	}
+	count, found := c.cfg.Nodes, len(names)+len(wiped)
 	switch {
-	case len(names) > 0 && count > 0 && count != len(names):
-		return nil, "", fmt.Errorf("%s has a playground of %d nodes, not %d", c.dir, len(names), count)
-	case founded:
-		return names, "", nil
-	case len(names) > 0:
-		return names, allNames[0], nil
-	case count == 0:
-		count = 3
+	case count < 0 || count > MaxNodes:
+		return nil, nil, "", fmt.Errorf("the number of nodes is %d, but must be between 1 and %d", count, MaxNodes)
+	case len(names) == 0:
+		return allNames[:cmp.Or(count, 3)], nil, founder, nil
+	case count > 0 && (count < len(names) || count > found):
+		return nil, nil, "", fmt.Errorf("%s has a playground of %d nodes, not %d", c.dir, found, count)
 	}
-	if count < 1 || count > MaxNodes {
-		return nil, "", fmt.Errorf("the number of nodes is %d, but must be between 1 and %d", count, MaxNodes)
-	}
-	return allNames[:count], allNames[0], nil
+	return names, wiped, founder, nil
 }
 
 // allNames are the names that nodes may have.
-var allNames = func() []string {
-	names := make([]string, MaxNodes)
-	for i := range names {
-		names[i] = fmt.Sprintf("n%d", i+1)
-	}
-	return names
-}()
+var allNames = []string{"n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"}
 
 // assemble joins the nodes that are not members yet, and waits until all are voters.
 func (c *Cluster) assemble(ctx context.Context) error {
@@ -211,18 +201,12 @@ func (c *Cluster) assemble(ctx context.Context) error {
 		lacks := func(seen []string) bool {
 			return slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(seen, name) })
 		}
-		return !slices.ContainsFunc(voters, lacks) && c.listed() >= len(names)
+		listed := 0 // a new leader votes before it is in the list of a new cluster
+		if leader := c.Node(c.Leader()); leader != nil {
+			listed = leader.Members()
+		}
+		return !slices.ContainsFunc(voters, lacks) && listed >= len(names)
 	})
-}
-
-// listed returns how many members the leader lists, 0 without a leader. A new leader votes before it
-// is in the list of a new cluster.
-func (c *Cluster) listed() int {
-	leader := c.Node(c.Leader())
-	if leader == nil {
-		return 0
-	}
-	return leader.Members()
 }
 
 // Leader returns the name of the running node that leads in the highest term, or
@@ -230,13 +214,45 @@ func (c *Cluster) listed() int {
 func (c *Cluster) Leader() string {
 	name, highest := "", uint64(0)
 	for _, s := range c.slots() {
-		if n := s.running(); n != nil {
-			if term, leads := n.Leads(); leads && term >= highest {
-				name, highest = s.name, term
-			}
+		n := s.running()
+		if n == nil {
+			continue
+		}
+		term, leads := n.Leads()
+		if leads && term >= highest {
+			name, highest = s.name, term
 		}
 	}
 	return name
+}
+
+// Voters returns the voters that the leader knows, or else the running node with the longest log. It sends no
+// message, since a paused leader would not answer.
+func (c *Cluster) Voters() (voters []string) {
+	leader, longest := c.Leader(), uint64(0)
+	for _, name := range append([]string{leader}, c.Names()...) {
+		n := c.Node(name)
+		if n == nil || n.Err() != nil || len(n.Voters()) == 0 {
+			continue
+		}
+		if name == leader {
+			return n.Voters()
+		}
+		last := c.LastIndex(name)
+		if voters == nil || last > longest {
+			voters, longest = n.Voters(), last
+		}
+	}
+	return voters
+}
+
+// IsMajorityWiped reports whether so many voters have lost their data that no election can ever succeed.
+func (c *Cluster) IsMajorityWiped() bool {
+	voters := c.Voters()
+	left := slices.DeleteFunc(slices.Clone(voters), func(name string) bool { // another name has joined from outside
+		return slices.Contains(allNames, name) && !storage.HasIdentity(filepath.Join(c.dir, name))
+	})
+	return len(voters) > 0 && len(left) < quorum.Majority(len(voters))
 }
 
 // Node returns a running node, nil if it is paused or does not run. The node may have failed since.
@@ -248,16 +264,14 @@ func (c *Cluster) Node(name string) *node.Node {
 	return s.running()
 }
 
+// HeartbeatTimeout returns that of the nodes.
+func (c *Cluster) HeartbeatTimeout() time.Duration { return time.Duration(c.heartbeat.Load()) }
+
 // Names returns the names of all nodes, running or not, in order.
 func (c *Cluster) Names() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	names := make([]string, 0, len(c.nodes))
-	for name := range c.nodes {
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	return names
+	return slices.Sorted(maps.Keys(c.nodes))
 }
 
 // Addresses returns the client addresses of all nodes, running or not, in the order of Names.
@@ -349,25 +363,14 @@ func (c *Cluster) slot(name string) (*slot, error) {
 func (c *Cluster) slots() []*slot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := make([]*slot, 0, len(c.nodes))
-	for _, s := range c.nodes {
-		all = append(all, s)
-	}
-	sort.Slice(all, func(i, j int) bool { return all[i].name < all[j].name })
-	return all
+	return slices.SortedFunc(maps.Values(c.nodes), func(a, b *slot) int { return cmp.Compare(a.name, b.name) })
 }
 
 func (c *Cluster) await(ctx context.Context, what string, cond func() bool) error {
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
 	for !cond() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
 		}
 	}
 	return nil
 }
-
-var _ io.Closer = (*Cluster)(nil)

@@ -43,7 +43,7 @@ func (c *Cluster) Reset(ctx context.Context, nodes int) error {
 			return err
 		}
 	}
-	return c.await(ctx, "all nodes to apply the log", c.applied)
+	return c.AwaitLog(ctx)
 }
 
 // erase kills and wipes all nodes, ends all faults, and forgets the nodes that are not kept.
@@ -77,11 +77,7 @@ func (c *Cluster) erase(kept []string) error {
 func (s *slot) erase() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.node != nil {
-		s.release()
-	}
-	s.state = Wiped
-	return errors.Join(removeAll(s.dir), s.disk.Forget())
+	return s.wipe()
 }
 
 // retire forgets a wiped node, but keeps its ports for the next node of its name.
@@ -112,12 +108,9 @@ func (c *Cluster) enlist(ctx context.Context, name string, founder bool) error {
 	return c.assemble(ctx)
 }
 
-// applied reports whether all nodes have applied the same entries.
-func (c *Cluster) applied() bool {
-	var indexes []uint64
-	for _, name := range c.Names() {
-		_, index := c.Hash(name)
-		indexes = append(indexes, index)
-	}
-	return len(slices.Compact(indexes)) == 1
+// AwaitLog waits until the running nodes have applied the log that the leader has now.
+func (c *Cluster) AwaitLog(ctx context.Context) error {
+	last := c.LastIndex(c.Leader())
+	isBehind := func(n NodeInfo) bool { return n.State == Running && n.AppliedIndex < last }
+	return c.await(ctx, "all nodes to apply the log", func() bool { return !slices.ContainsFunc(c.Nodes(), isBehind) })
 }

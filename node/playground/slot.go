@@ -170,6 +170,7 @@ func (c *Cluster) config(s *slot) node.Config {
 	if cfg.Clock != nil {
 		cfg.HeartbeatTimeout = cmp.Or(cfg.HeartbeatTimeout, time.Second)
 	}
+	c.heartbeat.Store(int64(cmp.Or(cfg.HeartbeatTimeout, time.Second)))
 	s.process.TCP.Network = cfg.Network
 	return cfg
 }

@@ -214,3 +214,14 @@ type FailedWrite struct {
 	Err          error
 	Began, Ended time.Time
 }
+
+// GivenTimeout returns the timeout that the user has given to a client, which may be nil. It returns 0 for none.
+func GivenTimeout(c *client.Client) time.Duration {
+	if c == nil {
+		return 0
+	}
+	if timeout, isGiven := c.Timeout(); isGiven {
+		return timeout
+	}
+	return 0
+}

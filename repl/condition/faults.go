@@ -103,29 +103,9 @@ func (f Faults) roundTrip(a, b string) time.Duration {
 	return delay(a, b) + delay(b, a)
 }
 
-// VotersOf returns the voters that the leader of a playground knows, or else the running node with the longest log. It
-// asks no node, since a paused leader would not answer.
-func VotersOf(p *playground.Cluster) (voters []string) {
-	leader, longest := p.Leader(), uint64(0)
-	for _, name := range append([]string{leader}, p.Names()...) {
-		n := p.Node(name)
-		if n == nil || n.Err() != nil || len(n.Voters()) == 0 {
-			continue
-		}
-		if name == leader {
-			return n.Voters()
-		}
-		last := n.Stats().Status.GetLastLogIndex()
-		if voters == nil || last > longest {
-			voters, longest = n.Voters(), last
-		}
-	}
-	return voters
-}
-
 // QuorumOf returns how many voters the faults of a playground leave to work together.
 func QuorumOf(p *playground.Cluster) Quorum {
-	f, voters := FaultsOf(p), VotersOf(p)
+	f, voters := FaultsOf(p), p.Voters()
 	running := slices.DeleteFunc(slices.Clone(voters), f.Stop)
 	return Quorum{len(voters), len(f.Links.Together(running, len(voters), p.Leader()))}
 }

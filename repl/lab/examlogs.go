@@ -32,14 +32,14 @@ func ParseLogs(args []string) ([][]uint64, error) {
 	names := logName().FindAllStringIndex(text, playground.MaxArrangedNodes+1)
 	switch {
 	case strings.TrimFunc(text, isSeparator) == "":
-		return nil, slip("give a log for each node, or -paper")
+		return nil, badLogs("give a log for each node, or -paper")
 	case len(names) == 0:
-		return nil, slip("%s lacks the name of a node and =", quoteShort(text))
+		return nil, badLogs("%s lacks the name of a node and =", quoteShort(text))
 	case len(names) > playground.MaxArrangedNodes:
-		return nil, slip("the limit is %d nodes", playground.MaxArrangedNodes)
+		return nil, badLogs("the limit is %d nodes", playground.MaxArrangedNodes)
 	}
 	if before := strings.TrimFunc(text[:names[0][0]], isSeparator); before != "" {
-		return nil, slip("%s lacks the name of a node and =; if it is a heading or a row of indexes, leave it out",
+		return nil, badLogs("%s lacks the name of a node and =; if it is a heading or a row of indexes, leave it out",
 			quoteShort(before))
 	}
 	byNumber := make(map[int][]uint64)
@@ -54,21 +54,21 @@ func ParseLogs(args []string) ([][]uint64, error) {
 			return nil, err
 		}
 		if _, isTaken := byNumber[number]; isTaken {
-			return nil, slip("n%d has two logs", number)
+			return nil, badLogs("n%d has two logs", number)
 		}
 		byNumber[number], err = parseTerms(fmt.Sprint("n", number), text[name[1]:end])
 		if err != nil {
 			return nil, err
 		}
 		if len(byNumber[number]) == 0 && !strings.ContainsAny(label, "=:") { // it may be the heading of a column
-			return nil, slip("no terms follow %s", quoteShort(label))
+			return nil, badLogs("no terms follow %s", quoteShort(label))
 		}
 	}
 	var logs [][]uint64
 	for number := 1; number <= len(byNumber); number++ {
 		log, isGiven := byNumber[number]
 		if !isGiven {
-			return nil, slip("the log of n%d is missing", number)
+			return nil, badLogs("the log of n%d is missing", number)
 		}
 		logs = append(logs, log)
 	}
@@ -83,11 +83,11 @@ func parseNode(name string) (int, error) {
 			return number, nil
 		}
 	}
-	return 0, slip("%s is not a node; the nodes are n1 to n%d", quoteShort(name), playground.MaxArrangedNodes)
+	return 0, badLogs("%s is not a node; the nodes are n1 to n%d", quoteShort(name), playground.MaxArrangedNodes)
 }
 
-// slip returns the error for a mistake in the logs, with their right form.
-func slip(format string, args ...any) error {
+// badLogs returns the error for a mistake in the logs, with their right form.
+func badLogs(format string, args ...any) error {
 	return command.Misuse(format+". Write the terms of each log like this: n1=1,1,4 n2=1,1", args...)
 }
 

@@ -11,9 +11,8 @@ import (
 	"kv/repl/command"
 	"kv/repl/lessons/judge"
 	"kv/repl/lessons/lessonfile"
-	"kv/repl/session"
-
 	"kv/repl/print"
+	"kv/repl/session"
 	"kv/repl/waiting"
 )
 
@@ -84,6 +83,9 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 		at = 0
 	}
 	bound := l.bind(env, nil)
+	if err := bound.CheckConditions(env.Parse); err != nil {
+		return err
+	}
 	bound.warn(env)
 	fresh, err := c.clearTheWay(ctx, env, bound)
 	if err != nil {

@@ -172,7 +172,9 @@ func TestLessons(t *testing.T) {
 func (s *student) changeEnv(change func(*command.Env)) {
 	env := *s.session.Env
 	change(&env)
+	person := env.Person
 	s.session = script.New(&env, table, s.session.Out, s.session.Err)
+	env.Person = person
 }
 
 // atPrompt makes the student a person who types at a prompt.

@@ -14,8 +14,6 @@ import (
 	"kv/repl/lessons/judge"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/session"
-
-	"kv/repl/condition"
 )
 
 // Observe notes what a command does, and has it judged when it ends.
@@ -123,7 +121,7 @@ func situationOf(env *command.Env) judge.Situation {
 	for _, f := range p.Faults() {
 		s[judge.Fault(f)] = "on"
 	}
-	s[judge.Property{Kind: "voters"}] = strings.Join(slices.Sorted(slices.Values(condition.VotersOf(p))), " ")
+	s[judge.Property{Kind: "voters"}] = strings.Join(slices.Sorted(slices.Values(p.Voters())), " ")
 	if a, isArranged := p.Arranged(); isArranged {
 		s[judge.Property{Kind: "arrangement"}] = fmt.Sprint(a)
 	}

@@ -13,6 +13,8 @@ import (
 	"kv/internal/words"
 	"kv/node/playground"
 	"kv/repl/command"
+	"kv/repl/lessons/fresh"
+	"kv/repl/syntax"
 )
 
 const (
@@ -60,8 +62,11 @@ func repair(ctx context.Context, env *command.Env, size int) error {
 	}
 }
 
-// unrepairable returns an error if a node has stopped for good.
+// unrepairable returns an error if a node has stopped for good, or if no election can succeed.
 func unrepairable(p *playground.Cluster) error {
+	if p.IsMajorityWiped() {
+		return errors.New("most voters were wiped, so the cluster cannot be repaired; start another playground")
+	}
 	for _, n := range p.Nodes() {
 		if n.State == playground.Diverged {
 			return fmt.Errorf("%s has stopped to protect its data, so the cluster cannot be repaired; "+
@@ -96,8 +101,9 @@ func tryRepair(ctx context.Context, env *command.Env, used []string) error {
 			_, _, err := env.Playground.Add(ctx, name)
 			return errors.Join(err, fmt.Errorf("%s has just been added", name))
 		}
-		if !m.Members[i].Voter || !m.Members[i].Reachable {
-			return fmt.Errorf("the leader does not reach %s yet", name)
+		own, _ := env.Client.Status(ctx, name) // a candidate may still win with the votes that were held
+		if !m.Members[i].Voter || !m.Members[i].Reachable || own.Leader.Name != m.Leader.Name {
+			return fmt.Errorf("%s does not follow the leader yet", name)
 		}
 	}
 	if m.Leader.Name != used[0] {
@@ -151,4 +157,29 @@ func repairNodes(ctx context.Context, p *playground.Cluster) error {
 		}
 	}
 	return err
+}
+
+// deleteOldKeys deletes those keys of a bound lesson that a repaired cluster still has from lessons. A key of the user
+// goes only if the lesson puts it, and a person has agreed to that in consentToRepair.
+func deleteOldKeys(ctx context.Context, env *command.Env, l *lesson) error {
+	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
+	defer cancel()
+	if err := env.Playground.AwaitLog(ctx); err != nil { // the repair may have let a held write pass
+		return err
+	}
+	for _, keys := range l.WrittenKeys() {
+		found, err := env.Client.List(ctx, "", client.Within(keys))
+		if err != nil {
+			return err
+		}
+		for kv, err := range found.All() {
+			if err == nil && (fresh.OwnersOf(env).IsLessons(kv) || (env.Interactive() && l.Puts(kv.Key))) {
+				_, err = env.Ask(ctx, "delete -- "+syntax.Quote(kv.Key)) // as a command, so that Owners notes it
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return env.Playground.AwaitLog(ctx)
 }

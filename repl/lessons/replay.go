@@ -53,6 +53,11 @@ func playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, isFresh 
 		return nil, err
 	}
 	ctx = fresh.AsLesson(ctx, env)
+	if !isFresh {
+		if err := deleteOldKeys(ctx, env, l); err != nil {
+			return nil, fmt.Errorf("delete the keys of the lesson: %w", err)
+		}
+	}
 	preparation := l.Prepare
 	for isFresh && len(preparation) > 0 && preparation[0].Action.Name == "delete" && !preparation[0].Expects {
 		preparation = preparation[1:] // it would only add an entry that nothing explains
@@ -117,7 +122,7 @@ const settleTime = 100 * time.Millisecond
 func writeInVain(ctx context.Context, env *command.Env, in lessonfile.Instruction) error {
 	p := env.Playground
 	node := cmp.Or(in.Action.Flags["at"], p.Leader())
-	before := lastIndex(p, node)
+	before := p.LastIndex(node)
 	writing, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan error, 1)
@@ -130,7 +135,7 @@ func writeInVain(ctx context.Context, env *command.Env, in lessonfile.Instructio
 		case err := <-ended:
 			return err
 		case <-time.After(settleTime / 10):
-			isStuck = (isPaused(env) && lastIndex(p, node) > before) || lacksMajority(p)
+			isStuck = (isPaused(env) && p.LastIndex(node) > before) || lacksMajority(p)
 		}
 	}
 	wait.Sleep(ctx, settleTime)
@@ -139,15 +144,6 @@ func writeInVain(ctx context.Context, env *command.Env, in lessonfile.Instructio
 		return err
 	}
 	return nil
-}
-
-// lastIndex returns the index of the last entry in the log of a node, 0 if the node does not run.
-func lastIndex(p *playground.Cluster, name string) uint64 {
-	n := p.Node(name)
-	if n == nil {
-		return 0
-	}
-	return n.Stats().Status.GetLastLogIndex()
 }
 
 // lacksMajority reports whether no node leads, and too few voters can work together to elect one.

@@ -19,6 +19,9 @@ func (s *Session) remote(c *call, words []string) command.Run {
 		if env.Client != nil && (addressed || !s.Single) {
 			addresses = env.Client.Addresses()
 		}
+		if timeout := command.GivenTimeout(env.Client); timeout > 0 && c.Name == "add" && c.parsed.Flags["wait"] == "" {
+			words = append(words, "-wait", timeout.String()) // no other command of a playground waits for the cluster
+		}
 		guest := command.Guest{Err: s.Err.Out, Format: string(cmp.Or(s.Out.Format, print.Plain)), Columns: s.Out.Width()}
 		if c.reader != "" {
 			guest.Format, guest.Columns = string(s.pipeFormat(c)), 0

@@ -41,18 +41,14 @@ func (t topology) quorum() condition.Quorum {
 // Change is something that happens to the members or to the network between them.
 type Change func(*topology)
 
-// Down stops a member: it is killed, paused, or its disk fails.
-func Down(name string) Change {
+// Break stops some members, and changes which members reach each other.
+func Break(stopped []string, linked condition.Links) Change {
 	return func(t *topology) {
-		for i := range t.voters {
-			t.voters[i].up = t.voters[i].up && t.voters[i].name != name
+		t.linked = linked
+		for i, v := range t.voters {
+			t.voters[i].up = v.up && !slices.Contains(stopped, v.name)
 		}
 	}
-}
-
-// Relink changes which members reach each other, as a partition does.
-func Relink(linked func(a, b string) bool) Change {
-	return func(t *topology) { t.linked = linked }
 }
 
 // removal takes a member out of the cluster.
@@ -105,7 +101,7 @@ func topologyOf(ctx context.Context, env *command.Env) *topology {
 		return &topology{voters: askVoters(ctx, env)}
 	}
 	t := &topology{leader: p.Leader(), linked: condition.LinksOf(p)}
-	for _, name := range condition.VotersOf(p) {
+	for _, name := range p.Voters() {
 		if !slices.Contains(p.Names(), name) { // another node has joined
 			t.voters = askVoters(ctx, env)
 			break

@@ -31,28 +31,28 @@ func TestApply(t *testing.T) {
 		loses  bool
 		want   string // how many voters can work together
 	}{
-		{"ABC", nil, Down("C"), false, "2 of 3"},
-		{"ABc", nil, Down("A"), true, "1 of 3"},
-		{"ABC", nil, Down("a learner"), false, "3 of 3"},
-		{"Abc", nil, Down("A"), false, "0 of 3"},
-		{"ABCDE", within("AB", "CDE"), Down("B"), false, "3 of 5"},
-		{"ABCDE", within("AB", "CDE"), Down("C"), true, "2 of 5"},
+		{"ABC", nil, stopping("C"), false, "2 of 3"},
+		{"ABc", nil, stopping("A"), true, "1 of 3"},
+		{"ABC", nil, stopping("a learner"), false, "3 of 3"},
+		{"Abc", nil, stopping("A"), false, "0 of 3"},
+		{"ABCDE", within("AB", "CDE"), stopping("B"), false, "3 of 5"},
+		{"ABCDE", within("AB", "CDE"), stopping("C"), true, "2 of 5"},
 		{"ABC", nil, removal("A"), false, "2 of 2"},
 		{"ABc", nil, removal("A"), true, "1 of 2"},
 		{"Ab", nil, removal("B"), false, "1 of 1"},
 		{"A", nil, removal("A"), true, "0 of 0"},
-		{"ABC", nil, Relink(within("A", "BC")), false, "2 of 3"},
-		{"ABC", nil, Relink(within("A", "B", "C")), true, "1 of 3"},
-		{"AbC", nil, Relink(within("AB", "C")), true, "1 of 3"},
-		{"ABC", within("A", "B", "C"), Relink(within("AB", "C")), false, "2 of 3"},
-		{"ABC", nil, Relink(within("AB", "BC")), false, "3 of 3"}, // B reaches all
+		{"ABC", nil, Break(nil, within("A", "BC")), false, "2 of 3"},
+		{"ABC", nil, Break(nil, within("A", "B", "C")), true, "1 of 3"},
+		{"AbC", nil, Break(nil, within("AB", "C")), true, "1 of 3"},
+		{"ABC", within("A", "B", "C"), Break(nil, within("AB", "C")), false, "2 of 3"},
+		{"ABC", nil, Break(nil, within("AB", "BC")), false, "3 of 3"}, // B reaches all
 	} {
 		loses, effect := (&topology{voters: voters(c.voters), linked: c.linked}).apply(c.change)
 		if loses != c.loses || loses != strings.HasPrefix(effect, "The cluster loses its majority: ") || !strings.Contains(effect, c.want+" voter") {
 			t.Errorf("%s, want %s: %t, %s", c.voters, c.want, loses, effect)
 		}
 	}
-	if loses, effect := new(topology).apply(Down("A")); loses || effect != "" {
+	if loses, effect := new(topology).apply(stopping("A")); loses || effect != "" {
 		t.Errorf("nothing is known, and yet: %t, %s", loses, effect)
 	}
 }
@@ -105,3 +105,6 @@ func TestRemovalLosesMajority(t *testing.T) {
 		}
 	}
 }
+
+// stopping returns the change that stops a member, and leaves the links as they are.
+func stopping(name string) Change { return func(t *topology) { Break([]string{name}, t.linked)(t) } }

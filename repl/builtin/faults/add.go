@@ -3,6 +3,8 @@ package faults
 import (
 	"cmp"
 	"context"
+	"flag"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -21,28 +23,43 @@ import (
 
 var add = &command.Command{
 	Name: "add", Args: "[NODE]", Playground: true, Help: "Start a new node and add it to the cluster.",
-	More: "It joins as a learner and gets a vote once it has caught up. The command waits until it succeeds\n" +
-		"or is interrupted, even with -timeout.",
-	Example: "add",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		wanted := command.First(args)
-		defer explainWait(ctx, env, wanted)()
-		name, votes, err := env.Playground.Add(ctx, wanted)
-		if err != nil && strings.Contains(wanted, ":") {
-			return nil, kverr.Advise(err, "To add a node that runs already, write `join "+syntax.Quote(wanted)+"`.")
+	More: "It joins as a learner and gets a vote once it has caught up. The command waits for that until it is\n" +
+		"interrupted, or until the time of -wait or of a given -timeout is over.",
+	Example: "add", MoreExamples: []string{"add n5 -wait 30s"},
+	New: func(f *flag.FlagSet) command.Run {
+		var limit time.Duration
+		command.Value(f, &limit, "wait", "give up after `TIME` (default: no limit)", command.Duration)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			return addNode(ctx, env, command.First(args), cmp.Or(limit, command.GivenTimeout(env.Client), math.MaxInt64))
 		}
-		if forHeal := waitForHeal(env.Playground, wanted); err != nil && ctx.Err() != nil && forHeal != "" {
-			return nil, kverr.Advise(err, "`add` was waiting "+forHeal+".")
-		}
-		if err != nil {
-			return nil, adviseRepair(env.Playground, wanted, err)
-		}
-		if !votes {
-			env.Note("%s gets its vote once it has caught up.", name)
-		}
-		d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
-		return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: votes}, nil
 	},
+}
+
+func addNode(ctx context.Context, env *command.Env, wanted string, limit time.Duration) (any, error) {
+	defer explainWait(ctx, env, wanted)()
+	adding, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	name, votes, err := env.Playground.Add(adding, wanted)
+	isLate := !votes && adding.Err() != nil && ctx.Err() == nil
+	switch {
+	case isLate && err == nil:
+		err = kverr.ErrTimeout.Withf("%s has joined, but has not caught up within %s; it has no vote yet", name, limit)
+	case isLate:
+		err = kverr.ErrTimeout.Withf("the new node has not joined within %s, so kv has deleted it", limit)
+	case err != nil && strings.Contains(wanted, ":"):
+		return nil, kverr.Advise(err, "To add a node that runs already, write `join "+syntax.Quote(wanted)+"`.")
+	}
+	if forHeal := waitForHeal(env.Playground, wanted); err != nil && adding.Err() != nil && forHeal != "" {
+		return nil, kverr.Advise(err, "`add` was waiting "+forHeal+".")
+	}
+	if err != nil {
+		return nil, adviseRepair(env.Playground, wanted, err)
+	}
+	if !votes {
+		env.Note("%s gets its vote once it has caught up.", name)
+	}
+	d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
+	return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: votes}, nil
 }
 
 // explainWait says what the `add` of a node is waiting for, until end is called. name is "" if kv chooses it.
@@ -88,16 +105,17 @@ func remarkOnWait(ctx context.Context, env *command.Env, name string) {
 	}
 }
 
-// waitForHeal completes "waiting" if faults of the network keep a new node from the leader. Otherwise it returns "".
+// waitForHeal completes "waiting" if faults keep a new node from the leader. Otherwise it returns "".
 func waitForHeal(p *playground.Cluster, name string) string {
 	name = cmp.Or(name, "new") // no fault names a node that does not exist yet, so any unused name will do
 	leader := p.Leader()
 	isCut := !p.Network().Connected(leader, name)
 	var faults []string
-	for _, f := range p.Network().Faults() {
+	for _, f := range p.Faults() {
 		namesNode := f.Node == name || f.From == name || f.To == name
 		cuts := isCut && (namesNode || f.Kind == fault.Partition || f.Node == leader)
-		stalls := namesNode && (f.Kind == fault.Drop || f.Delay >= time.Second) // a shorter delay only slows a join
+		isSlow := f.Delay >= time.Second || (f.Kind == fault.Throttle && f.Rate < 256e3) // less only slows a join
+		stalls := namesNode && (f.Kind == fault.Drop || isSlow)
 		if cuts || stalls {
 			faults = append(faults, "`"+f.String()+"`")
 		}

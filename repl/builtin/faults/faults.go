@@ -15,30 +15,19 @@ import (
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
 	"kv/repl/condition"
-
 	"kv/repl/print"
 )
-
-// effect returns what a fault does to the majority.
-type effect func(env *command.Env, f *fault.Fault) cluster.Change
-
-func stops(_ *command.Env, f *fault.Fault) cluster.Change { return cluster.Down(f.Node) }
-
-func blocks(env *command.Env, f *fault.Fault) cluster.Change {
-	return cluster.Relink(func(a, b string) bool { return env.Playground.Network().Connected(a, b, *f) })
-}
 
 // reader fills a fault from the arguments of its command.
 type reader func(args []string) error
 
-// breaks turns c into the command that injects a kind of fault. define defines the flags of the
-// fault. An effect of nil is none.
-func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.FlagSet, *fault.Fault) reader) *command.Command {
+// breaks turns c into the command that injects a kind of fault. define defines the flags of the fault.
+func breaks(kind fault.Kind, c command.Command, define func(*flag.FlagSet, *fault.Fault) reader) *command.Command {
 	c.Name, c.Playground = string(kind), true
 	c.New = func(flags *flag.FlagSet) command.Run {
 		f := &fault.Fault{Kind: kind}
 		read, yes := define(flags, f), new(bool)
-		if on != nil {
+		if kind != fault.Clock && kind != fault.Lie && kind != fault.Hold {
 			yes = yesFlag(flags)
 		}
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -50,12 +39,17 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 			if err := read(append(names, args[n:]...)); err != nil {
 				return nil, err
 			}
-			inject := func() error { return env.Playground.Break(*f) }
-			answer := func(q condition.Quorum) any { return injected(*f, q) }
-			if on == nil {
-				return answer(condition.Quorum{}), inject()
+			p := env.Playground
+			if disables(p, *f) && !*yes && !cluster.Confirm(ctx, env, effectOf(p, nil, *f)) {
+				return command.Unchanged, nil
 			}
-			return change(ctx, env, on(env, f), *yes, inject, answer)
+			if err := p.Break(*f); err != nil {
+				return nil, err
+			}
+			if !isTotal(*f) { // the count of the voters takes a slow one for reachable
+				return injected(*f, condition.Quorum{}), nil
+			}
+			return injected(*f, cluster.QuorumNow(ctx, env)), nil
 		}
 	}
 	return &c
@@ -113,7 +107,7 @@ func number(text string) (float64, error) {
 	return n, nil
 }
 
-var partition = breaks(fault.Partition, blocks, command.Command{
+var partition = breaks(fault.Partition, command.Command{
 	Args: "NODE… | NODE…", Help: "Split the network, as in `partition n1 | n2 n3`.", Example: "partition n1 | n2 n3",
 	MoreExamples: []string{"partition n1 | n2 -y"},
 	More:         "Messages pass within each side only. Nodes that are not named form one more side. A new\npartition replaces the old one.",
@@ -129,37 +123,38 @@ var partition = breaks(fault.Partition, blocks, command.Command{
 	}
 })
 
-var isolate = breaks(fault.Isolate, blocks, command.Command{
+var isolate = breaks(fault.Isolate, command.Command{
 	Args: "NODE", Help: "Cut a node off from all others.", Example: "isolate n1",
 	MoreExamples: []string{"isolate leader -y"},
 }, ofNode)
 
-var cut = breaks(fault.Cut, blocks, command.Command{
+var cut = breaks(fault.Cut, command.Command{
 	Args: "NODE NODE", Help: "Block messages between two nodes.", Example: "cut n1 n2",
 	MoreExamples: []string{"cut leader follower -one-way -y"},
 }, between)
 
-var delay = breaks(fault.Delay, nil, command.Command{
+var delay = breaks(fault.Delay, command.Command{
 	Args: "NODE NODE TIME", Help: "Delay messages between two nodes.", Example: "delay n1 n2 50ms -jitter 20ms",
-	MoreExamples: []string{"delay n1 n2 200ms -one-way"},
+	MoreExamples: []string{"delay n1 n2 200ms -one-way -y"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
 	command.Value(flags, &f.Jitter, "jitter", "vary the delay by up to `TIME` in either direction", command.Duration)
 	return amount(between(flags, f), &f.Delay, command.Duration)
 })
 
-var drop = breaks(fault.Drop, nil, command.Command{
+var drop = breaks(fault.Drop, command.Command{
 	Args: "NODE NODE PERCENT", Help: "Lose some of the messages between two nodes.", Example: "drop n1 n2 30",
 	More:         "A leader waits 5 s before it resends lost entries, because TCP loses no single message.",
-	MoreExamples: []string{"drop n1 n2 30 -one-way"},
+	MoreExamples: []string{"drop n1 n2 100 -one-way -y"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader { return amount(between(flags, f), &f.Percent, number) })
 
-var slowDisk = breaks(fault.SlowDisk, nil, command.Command{
-	Args: "NODE TIME", Help: "Slow down the disk of a node.", More: "Each sync takes that much longer.", Example: "slow-disk n1 100ms",
+var slowDisk = breaks(fault.SlowDisk, command.Command{
+	Args: "NODE TIME", Help: "Slow down the disk of a node.", More: "Each sync takes that much longer.",
+	Example: "slow-disk n1 100ms", MoreExamples: []string{"slow-disk leader 10s -y"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
 	return amount(ofNode(flags, f), &f.Delay, command.Duration)
 })
 
-var failDisk = breaks(fault.FailDisk, stops, command.Command{
+var failDisk = breaks(fault.FailDisk, command.Command{
 	Args: "NODE", Help: "Make the disk of a node fail.", Example: "fail-disk n1 -full",
 	MoreExamples: []string{"fail-disk leader -y"},
 	More:         "The node stops with its next write. `heal` repairs the disk, then `start` the node.",
@@ -168,12 +163,12 @@ var failDisk = breaks(fault.FailDisk, stops, command.Command{
 	return ofNode(flags, f)
 })
 
-var clock = breaks(fault.Clock, nil, command.Command{
+var clock = breaks(fault.Clock, command.Command{
 	Args: "NODE SPEED", Help: "Run the clock of a node fast or slow.", Example: "clock n1 10",
 	More: "Leases and the age of the history depend on it; elections do not.",
 }, func(flags *flag.FlagSet, f *fault.Fault) reader { return amount(ofNode(flags, f), &f.Speed, number) })
 
-var lie = breaks(fault.Lie, nil, command.Command{
+var lie = breaks(fault.Lie, command.Command{
 	Args: "NODE disk|log", Help: "Make a node lie, which Raft does not tolerate.", Example: "lie n2 disk",
 	MoreExamples: []string{"lie n3 log"},
 	More: "disk  Its disk only pretends to sync. `kill` then loses all that the node has\n" +

@@ -12,7 +12,7 @@ import (
 	"kv/repl/lab"
 )
 
-var hold = paced(breaks(fault.Hold, nil, command.Command{
+var hold = paced(breaks(fault.Hold, command.Command{
 	Args: "[NODE] [NODE]", Help: "Hold back messages until you deliver them.", Example: "hold n1 n2",
 	MoreExamples: []string{"hold n1 n2 -one-way", "hold -pace 1.5s"},
 	More: "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.\n" +

@@ -8,13 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/node/playground"
 	"kv/proto/fault"
 	"kv/proto/kverr"
 	"kv/repl/builtin/cluster"
 	"kv/repl/command"
-	"kv/repl/condition"
-
 	"kv/repl/waiting"
 )
 
@@ -92,13 +91,17 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 				if err != nil {
 					return nil, err
 				}
-				do := func() error {
-					defer waiting.For(ctx, "until each node is "+a.done)()
-					return a.doAll(ctx, env.Playground, names)
+				if !*yes && !cluster.Confirm(ctx, env, effectOf(env.Playground, slices.Clone(names))) {
+					return command.Unchanged, nil
 				}
-				return change(ctx, env, forEach(names, cluster.Down), *yes, do, func(q condition.Quorum) any {
-					return acted{Node: strings.Join(args, " "), done: done{Quorum: q, what: a.sentence(names)}, Outcome: a.outcome}
-				})
+				defer waiting.For(ctx, "until each node is "+a.done)()
+				for _, name := range names {
+					if err := a.do(env.Playground, ctx, name); err != nil {
+						return nil, adviseRepair(env.Playground, name, err)
+					}
+				}
+				d := done{Quorum: cluster.QuorumNow(ctx, env), what: a.sentence(names)}
+				return acted{Node: strings.Join(args, " "), done: d, Outcome: a.outcome}, nil
 			}
 		},
 	}
@@ -118,16 +121,6 @@ func (a action) checkRoles(env *command.Env, name string, args []string) error {
 	return fmt.Errorf("%w, or write `%s all`", errNoRole, name)
 }
 
-// doAll applies the action to one node after the other, until it fails.
-func (a action) doAll(ctx context.Context, c *playground.Cluster, names []string) error {
-	for _, name := range names {
-		if err := a.do(c, ctx, name); err != nil {
-			return adviseRepair(c, name, err)
-		}
-	}
-	return nil
-}
-
 // adviseRepair names `heal` in the error of an action on a node, if the node's broken disk has caused that error.
 func adviseRepair(c *playground.Cluster, name string, err error) error {
 	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
@@ -136,15 +129,6 @@ func adviseRepair(c *playground.Cluster, name string, err error) error {
 		return err
 	}
 	return kverr.Advise(err, "First repair its disk with `heal "+name+"`.")
-}
-
-// forEach returns the change that consists of one change for each node.
-func forEach[C ~func(T), T any](names []string, change func(name string) C) C {
-	return func(t T) {
-		for _, name := range names {
-			change(name)(t)
-		}
-	}
 }
 
 // nodes returns the nodes that arguments name, each once. A node in the wrong state comes first, so that the action
@@ -178,11 +162,10 @@ func (a action) nodes(env *command.Env, args []string) ([]string, error) {
 
 // sentence says that the action was done to nodes.
 func (a action) sentence(names []string) string {
-	last := len(names) - 1
-	if last == 0 {
+	if len(names) == 1 {
 		return names[0] + " was " + a.done
 	}
-	return strings.Join(names[:last], ", ") + " and " + names[last] + " were " + a.done
+	return words.List(names) + " were " + a.done
 }
 
 // findNodes returns the words with the names of nodes in the place of roles, addresses and ports.

@@ -12,7 +12,6 @@ import (
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
 	"kv/repl/lab"
-
 	"kv/repl/print"
 	"kv/repl/waiting"
 )

@@ -3,13 +3,10 @@ package faults
 import (
 	"context"
 	"flag"
-	"fmt"
 
 	"kv/node/playground"
 	"kv/repl/command"
-
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 // node is a node in the list of `nodes`.
@@ -67,10 +64,7 @@ var wipe = &command.Command{
 				return nil, err
 			}
 			name := names[0]
-			if !*yes && session.IsAsked(env) {
-				err = checkWipe(env, name)
-			}
-			if err != nil {
+			if err := env.Playground.CheckWipe(name); err != nil { // so that a person is not asked in vain
 				return nil, err
 			}
 			if !*yes && !env.Confirm("Delete the data of "+name+"?") {
@@ -79,17 +73,4 @@ var wipe = &command.Command{
 			return acted{Node: name, Outcome: "wiped"}, env.Playground.Wipe(ctx, name)
 		}
 	},
-}
-
-// checkWipe returns the error that the wipe of a node would have, so that a person is not asked in vain.
-func checkWipe(env *command.Env, name string) error {
-	n, err := env.Playground.Describe(name)
-	refusal := &playground.StateError{Node: name, State: n.State}
-	switch n.State {
-	case playground.Running:
-		return fmt.Errorf("%w: stop or kill it first", refusal)
-	case playground.Paused, playground.Wiped:
-		return refusal
-	}
-	return err
 }

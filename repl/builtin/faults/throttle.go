@@ -10,9 +10,9 @@ import (
 	"kv/repl/command"
 )
 
-var throttle = breaks(fault.Throttle, nil, command.Command{
+var throttle = breaks(fault.Throttle, command.Command{
 	Args: "NODE NODE RATE", Help: "Limit the bandwidth between two nodes.", Example: "throttle n1 n2 5Mbit/s",
-	MoreExamples: []string{"throttle n1 n2 600KB/s -one-way"},
+	MoreExamples: []string{"throttle n1 n2 600KB/s -one-way -y"},
 	More: "RATE is in bits, as in 5Mbit/s, 5mbit or 5Mbps, or in bytes, as in 600KB/s. Each direction has that\n" +
 		"much. Heartbeats share it with log entries and snapshots, but do not wait behind them.",
 	Words: func(_ context.Context, _ *command.Env, name string) []string {

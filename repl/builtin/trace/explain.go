@@ -14,7 +14,6 @@ import (
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-
 	"kv/repl/print"
 )
 

@@ -8,11 +8,9 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/lab"
-
-	"kv/repl/session"
-
 	"kv/repl/condition"
+	"kv/repl/lab"
+	"kv/repl/session"
 )
 
 // MayReplace reports whether the cluster may be replaced, and changes nothing. It asks a person if that deletes keys of

@@ -75,10 +75,12 @@ func (k *Owners) forget() {
 	k.lessons, k.users = nil, nil
 }
 
-func (k *Owners) isUsers(kv client.KeyValue) bool {
+// IsLessons reports whether a key is a lesson's.
+func (k *Owners) IsLessons(kv client.KeyValue) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !loadKey.MatchString(kv.Key) && !slices.Contains(k.lessons[kv.Key], sha256.Sum256(kv.Value))
+	_, isUsers := k.users[kv.Key]
+	return !isUsers && slices.Contains(k.lessons[kv.Key], sha256.Sum256(kv.Value))
 }
 
 var errNoNodeAnswers = errors.New("no node answers")
@@ -102,7 +104,8 @@ func (k *Owners) UsersKeys(ctx context.Context, env *command.Env, ranges ...clie
 				if err != nil {
 					return s, err
 				}
-				if k.isUsers(kv) && !arranged.Stores(kv.Key, kv.Value) && !slices.Contains(s.keys, kv.Key) {
+				isUsers := !k.IsLessons(kv) && !loadKey.MatchString(kv.Key) && !arranged.Stores(kv.Key, kv.Value)
+				if isUsers && !slices.Contains(s.keys, kv.Key) {
 					s.keys = append(s.keys, kv.Key)
 				}
 				if len(s.keys) > keysNamed {

@@ -210,7 +210,7 @@ func (d *decision) playNext() {
 		d.playNext()
 	case r.Person && in.Role == lessonfile.Wait: // the person may have changed what it waits for
 		d.emit(Await{Instruction: in, Optional: true})
-	case in.Role == lessonfile.Act || (in.Fails() && in.Action.Writes()): // such a write is a part of the way
+	case in.Role == lessonfile.Act:
 		d.emit(Perform{Instruction: in, Strict: r.strict, MayFail: !r.strict && len(v.Step.With(lessonfile.Goal)) > 0})
 	default:
 		d.emit(Await{Instruction: in})

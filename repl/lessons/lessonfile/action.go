@@ -7,7 +7,6 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-
 	"kv/repl/session"
 	"kv/repl/syntax"
 )
@@ -71,6 +70,11 @@ func (a Action) Writes() bool { return a.Command != nil && a.Command.Writes }
 
 // Changes reports whether the command may change the cluster.
 func (a Action) Changes() bool { return a.Command != nil && session.MayChange(a.Command, a.Args) }
+
+// onlyLooks reports whether kv may repeat the command unseen. A command that runs others might do anything.
+func (a Action) onlyLooks() bool {
+	return a.Command == nil || (!a.Changes() && !a.Command.RunsScript && !a.Command.Wraps())
+}
 
 // Uses reports whether the command names one of some keys.
 func (a Action) Uses(keys client.Range) bool {

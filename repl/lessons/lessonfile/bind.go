@@ -88,6 +88,9 @@ func (l *Lesson) Bind(parser Parser, constants Variables) *Lesson {
 				script[i] = resolved
 			}
 			script[i].Action, _ = guessAction(parser, script[i].Command, known) // slips reports the error
+			if !script[i].Action.onlyLooks() {
+				script[i].Role = Act // kv would try a goal five times a second
+			}
 			if len(in.Words) == 3 && in.sets() != "" && !strings.Contains(in.Text, "$") {
 				known[in.sets()] = in.Words[2].Text // it may be a key
 			}
@@ -129,4 +132,10 @@ func (l *Lesson) WrittenKeys() []client.Range {
 		}
 	}
 	return slices.Compact(written)
+}
+
+// Puts reports whether a bound lesson has a `put` of a key.
+func (l *Lesson) Puts(key string) bool {
+	puts := func(in Instruction) bool { return in.Action.Name == "put" && in.Action.Uses(Only(key)) }
+	return slices.ContainsFunc(l.Instructions(len(l.Steps)), puts)
 }

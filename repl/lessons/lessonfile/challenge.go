@@ -2,10 +2,12 @@ package lessonfile
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
 	"kv/internal/words"
+	"kv/repl/command"
 )
 
 // Challenge is what a lesson has if its only step is a goal without a recipe. The commands of that step are one
@@ -77,6 +79,31 @@ func (c *Challenge) complete(steps []Step) error {
 		return errors.New("a challenge needs a line that begins with `#: goal`")
 	case len(steps) != 1 || steps[0].Prediction != nil:
 		return errors.New("a challenge has one step, which says what its goal is")
+	}
+	return nil
+}
+
+// conditions returns the goals and rules of a challenge, with examples in the place of $node and $elapsed.
+func (l *Lesson) conditions() (all []Instruction) {
+	if l.Challenge == nil {
+		return nil
+	}
+	values := strings.NewReplacer("$node", "n1", "$elapsed", "1s")
+	for _, cond := range slices.Concat(slices.Concat(l.Challenge.Stages...), l.Challenge.Forbidden) {
+		cond.Command = values.Replace(cond.Command)
+		all = append(all, cond.Instruction)
+	}
+	return all
+}
+
+// CheckConditions refuses a challenge with a goal or a rule that may change the cluster.
+func (l *Lesson) CheckConditions(parser Parser) error {
+	for _, in := range l.conditions() {
+		action, _ := guessAction(parser, in.Command, nil) // Slips reports the error
+		if !action.onlyLooks() {
+			return command.Misuse("%s:%d: `%s` may change the cluster, and kv would run it five times a second; "+
+				"use a command that only looks, such as `get`, `leader` or `nodes`", l.File, in.Line, action.Name)
+		}
 	}
 	return nil
 }

@@ -15,7 +15,8 @@ import (
 type Role int
 
 const (
-	// Act: the person has to run the command, unless they reach the goals of the step in another way.
+	// Act: the person has to run the command, unless they reach the goals of the step in another way. In a bound
+	// lesson, each command that may change the cluster has this role.
 	Act Role = iota
 	// Goal: the step is done once this expectation and the other goals have held, in their order.
 	Goal

@@ -67,13 +67,8 @@ func (l *Lesson) slipsInCommands(parser Parser) []Slip {
 		}
 		inTransaction = inTransaction && in.Text != "commit" && in.Text != "abort"
 	}
-	if l.Challenge == nil {
-		return slips
-	}
-	values := strings.NewReplacer("$node", "n1", "$elapsed", "1s")
-	for _, cond := range slices.Concat(slices.Concat(l.Challenge.Stages...), l.Challenge.Forbidden) {
-		cond.Command = values.Replace(cond.Command)
-		check(cond.Instruction)
+	for _, in := range l.conditions() {
+		check(in)
 	}
 	return slips
 }

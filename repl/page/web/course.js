@@ -125,7 +125,7 @@ export function drawCourse(current) {
     current?.done === false
       ? back
       : next && button(learn(`${start} with ${next.place} →`, next.name), { class: 'button go' }, leave),
-    h('small', {}, 'Chapters 1 and 2 follow §5 of the Raft paper. Each lesson starts on a fresh cluster.'),
+    h('small', {}, 'Chapters 1 and 2 follow §5 of the Raft paper. Each lesson starts on a healthy cluster.'),
   )
   render(
     $('#course'),

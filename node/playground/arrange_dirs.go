@@ -22,8 +22,8 @@ import (
 // reads them only from an entry of another type, or from a snapshot. So each member also gets a snapshot of entry 1.
 // That makes entry 1 committed, and is the reason why all logs have to share it.
 
-// prefillCluster is what all members share.
-type prefillCluster struct {
+// arrangedCluster is what the directories of all members share.
+type arrangedCluster struct {
 	ID, Name   string
 	Version    uint32
 	QuotaBytes uint64
@@ -35,13 +35,13 @@ type prefillCluster struct {
 	Now time.Time
 }
 
-// prefillPut returns what the entry of a term at an index above 1 stores. For example, entry 7 of term 5 is `put e7 t5`.
-func prefillPut(index, term uint64) (key, value string) {
+// arrangedPut returns what an entry above index 1 stores. For example, entry 7 of term 5 is `put e7 t5`.
+func arrangedPut(index, term uint64) (key, value string) {
 	return fmt.Sprint("e", index), fmt.Sprint("t", term)
 }
 
-// Write makes an empty directory that of a member, whose log has entries of these terms.
-func (c prefillCluster) Write(path string, member *kvv1.Member, terms []uint64, options storage.Options) error {
+// writeDir makes an empty directory that of a member, whose log has entries of these terms.
+func (c arrangedCluster) writeDir(path string, member *kvv1.Member, terms []uint64, options storage.Options) error {
 	log, err := c.log(terms)
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (c prefillCluster) Write(path string, member *kvv1.Member, terms []uint64, 
 	)
 }
 
-func (c prefillCluster) identity(m *kvv1.Member) (storage.Identity, error) {
+func (c arrangedCluster) identity(m *kvv1.Member) (storage.Identity, error) {
 	kvAddress, kvErr := netip.ParseAddrPort(m.GetKvAddress())
 	raftAddress, raftErr := netip.ParseAddrPort(m.GetRaftAddress())
 	return storage.Identity{
@@ -84,7 +84,7 @@ func (c prefillCluster) identity(m *kvv1.Member) (storage.Identity, error) {
 
 // log returns the entries of these terms. All copies of an entry have the same bytes and the same time. The guard
 // against forks compares those times, and would stop a member whose copy differs.
-func (c prefillCluster) log(terms []uint64) ([]*raft.Log, error) {
+func (c arrangedCluster) log(terms []uint64) ([]*raft.Log, error) {
 	var log []*raft.Log
 	for i, term := range terms {
 		age := time.Duration(c.Term-term) * time.Millisecond
@@ -101,9 +101,9 @@ func (c prefillCluster) log(terms []uint64) ([]*raft.Log, error) {
 	return log, nil
 }
 
-func (c prefillCluster) commands(index, term uint64) []*kvv1.Command {
+func (c arrangedCluster) commands(index, term uint64) []*kvv1.Command {
 	if index > 1 {
-		key, value := prefillPut(index, term)
+		key, value := arrangedPut(index, term)
 		return []*kvv1.Command{{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: []byte(key), Value: []byte(value)}}}}
 	}
 	cluster := &kvv1.SetClusterCommand{Id: c.ID, Name: c.Name, Version: c.Version}
@@ -118,7 +118,7 @@ func (c prefillCluster) commands(index, term uint64) []*kvv1.Command {
 }
 
 // storeSnapshot stores the state after the first entry, with all members as voters.
-func (c prefillCluster) storeSnapshot(stores *storage.Stores, first *raft.Log) error {
+func (c arrangedCluster) storeSnapshot(stores *storage.Stores, first *raft.Log) error {
 	state := fsm.New(fsm.Options{})
 	state.Apply(first)
 	if err := state.Err(); err != nil {

@@ -26,17 +26,17 @@ var (
 // course, and two entries of term 1 in another.
 func parseTerms(node, text string) ([]uint64, error) {
 	if emptyPlace.MatchString(text) {
-		return nil, slip("the log of %s has no term between two commas or bars, and a log has no gaps", node)
+		return nil, badLogs("the log of %s has no term between two commas or bars, and a log has no gaps", node)
 	}
 	if entry := compoundEntry.FindString(text); entry != "" {
-		return nil, slip("%s in the log of %s has more than a term; leave out indexes and commands",
+		return nil, badLogs("%s in the log of %s has more than a term; leave out indexes and commands",
 			quoteShort(entry), node)
 	}
 	var terms []uint64
 	for word := range strings.FieldsFuncSeq(text, isSeparator) {
 		term, err := strconv.ParseUint(word, 10, 64)
 		if err != nil || term < 1 || term > playground.MaxArrangedTerm {
-			return nil, slip("%s in the log of %s is not a term from 1 to %d",
+			return nil, badLogs("%s in the log of %s is not a term from 1 to %d",
 				quoteShort(word), node, playground.MaxArrangedTerm)
 		}
 		terms = append(terms, term)
@@ -45,7 +45,7 @@ func parseTerms(node, text string) ([]uint64, error) {
 		return nil, err
 	}
 	if len(terms) > playground.MaxArrangedEntries {
-		return nil, slip("the log of %s has more than %d entries, the limit", node, playground.MaxArrangedEntries)
+		return nil, badLogs("the log of %s has more than %d entries, the limit", node, playground.MaxArrangedEntries)
 	}
 	return terms, nil
 }
@@ -107,9 +107,9 @@ func checkGroups(node, text string, numbers []uint64) error {
 	case len(sizes) == 1 && !isPartlyBoxed, isGroupedForReading(before, numbers):
 		return nil
 	case 2*boxes == len(numbers), slices.Min(sizes) == 2 && slices.Max(sizes) == 2:
-		return slip("the log of %s, %s, has pairs of numbers; leave out the indexes", node, shown)
+		return badLogs("the log of %s, %s, has pairs of numbers; leave out the indexes", node, shown)
 	case hasOther || gapOf(before[1]) == bracket:
-		return slip("the log of %s, %s, has several groups of numbers; give each log a name, and leave out "+
+		return badLogs("the log of %s, %s, has several groups of numbers; give each log a name, and leave out "+
 			"numbers that are not terms of entries", node, shown)
 	}
 	return nil

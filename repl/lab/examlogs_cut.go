@@ -26,5 +26,6 @@ func CheckCutLogs(rest string) error {
 	if !lacksProgram && !logStart.MatchString(program) {
 		return nil
 	}
-	return slip("put only spaces between logs: a `;`, a `|` or a new line ends the command before %s", quoteShort(rest))
+	return badLogs("put only spaces between logs: a `;`, a `|` or a new line ends the command before %s",
+		quoteShort(rest))
 }

@@ -51,9 +51,7 @@ func (m *Motion) NextCandidate(cluster *playground.Cluster) string {
 		return ""
 	}
 	for _, name := range names {
-		if n := cluster.Node(name); n != nil {
-			lastIndex[name] = n.Stats().Status.GetLastLogIndex()
-		}
+		lastIndex[name] = cluster.LastIndex(name)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,3 +9,12 @@ func (c *Cluster) Hash(name string) (hash string, applied uint64) {
 	}
 	return n.Hash()
 }
+
+// LastIndex returns the index of the last entry in the log of a node, 0 if the node does not run.
+func (c *Cluster) LastIndex(name string) uint64 {
+	n := c.Node(name)
+	if n == nil {
+		return 0
+	}
+	return n.Stats().Status.GetLastLogIndex()
+}

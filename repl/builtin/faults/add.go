@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"math"
 	"strings"
 	"sync"
@@ -43,9 +44,9 @@ func addNode(ctx context.Context, env *command.Env, wanted string, limit time.Du
 	isLate := !votes && adding.Err() != nil && ctx.Err() == nil
 	switch {
 	case isLate && err == nil:
-		err = kverr.ErrTimeout.Withf("%s has joined, but has not caught up within %s; it has no vote yet", name, limit)
+		err = fmt.Errorf("%s has joined, but has not caught up within %s; it has no vote yet", name, limit)
 	case isLate:
-		err = kverr.ErrTimeout.Withf("the new node has not joined within %s, so kv has deleted it", limit)
+		err = fmt.Errorf("the new node has not joined within %s, so kv has deleted it", limit)
 	case err != nil && strings.Contains(wanted, ":"):
 		return nil, kverr.Advise(err, "To add a node that runs already, write `join "+syntax.Quote(wanted)+"`.")
 	}

@@ -53,7 +53,8 @@ func TestNewsAfterCommands(t *testing.T) {
 			{"kill n1", false, ""},
 		} {
 			if c.onPage {
-				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Person: &transcript.Person{Hears: s.Env.Above}}, c.line)
+				s.Env.Serve(t.Context(),
+					command.Guest{Out: io.Discard, Person: &transcript.Person{Hears: s.Env.Above}}, c.line)
 			} else {
 				ran := p.news.running()
 				s.Run(t.Context(), c.line)

@@ -84,8 +84,10 @@ func TestTyped(t *testing.T) {
 				transcript.PersonIn(s.Env).Hears = func(string) {}
 				s.Run(t.Context(), c.line)
 			case "page":
-				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Person: &transcript.Person{Hears: func(string) {}}}, "set n = echo 5")
-				s.Env.Serve(t.Context(), command.Guest{Out: &said, Person: &transcript.Person{Hears: func(string) {}}}, c.line)
+				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard,
+					Person: &transcript.Person{Hears: func(string) {}}}, "set n = echo 5")
+				s.Env.Serve(t.Context(),
+					command.Guest{Out: &said, Person: &transcript.Person{Hears: func(string) {}}}, c.line)
 			default:
 				want = c.script
 				s.Play(t.Context(), strings.NewReader(c.line), "", nil)
@@ -151,7 +153,9 @@ func TestSetSaysSo(t *testing.T) {
 	transcript.PersonIn(s.Env).Hears = func(string) {}
 	s.Play(t.Context(), strings.NewReader("set a 1"), "sourced.kv", nil)
 	s.Run(t.Context(), "set b = echo 2; set color dark blue; echo $color")
-	if want := "This sets the variable $color of the shell, not a key. To store a key, write `put KEY VALUE`.\ndark blue\n"; said.String() != want {
+	want := "This sets the variable $color of the shell, not a key. " +
+		"To store a key, write `put KEY VALUE`.\ndark blue\n"
+	if said.String() != want {
 		t.Errorf("got %q, want %q", &said, want)
 	}
 }

@@ -51,7 +51,9 @@ var migrate = &command.Command{
 			ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 			defer stop()
 			defer env.Progress("")
-			r, err := backup.Migrate(ctx, source, destination, func(step string, keys uint64) { env.Progress(words.Count(keys, "key") + " " + step) })
+			r, err := backup.Migrate(ctx, source, destination, func(step string, keys uint64) {
+				env.Progress(words.Count(keys, "key") + " " + step)
+			})
 			return migrated(r), migrationError(r, err)
 		}
 	},
@@ -87,7 +89,8 @@ func (m migrated) Text() string {
 	if !m.Started {
 		done = "are there already"
 	}
-	return fmt.Sprintf("OK  %s and %s of revision %d %s  revision %d", words.Count(m.Keys, "key"), words.Count(m.Leases, "lease"), m.SourceRevision, done, m.Revision)
+	return fmt.Sprintf("OK  %s and %s of revision %d %s  revision %d", words.Count(m.Keys, "key"),
+		words.Count(m.Leases, "lease"), m.SourceRevision, done, m.Revision)
 }
 
 // Plain implements print.Plainer.

@@ -16,8 +16,8 @@ type endpoint struct {
 	address    string // HOST:PORT, completed as `join` does
 }
 
-// endpointOf reads a word such as 127.0.0.1:8081, http://db2:8080, 8081 or 10.0.0.2. A host without a dot is no endpoint,
-// apart from localhost: it looks like a name, and names must not cost a request.
+// endpointOf reads a word such as 127.0.0.1:8081, http://db2:8080, 8081 or 10.0.0.2. A host without a dot is no
+// endpoint, apart from localhost: it looks like a name, and names must not cost a request.
 func endpointOf(word string) (p endpoint, ok bool) {
 	p.address = dial.Address(word)
 	host, port, err := net.SplitHostPort(p.address)

@@ -23,7 +23,8 @@ func (t Table) FindHint(start string, words []string) Hint {
 	for _, g := range t {
 		for line, text := range g.Hints {
 			all := strings.Fields(line)
-			name := slices.DeleteFunc(slices.Clone(all), func(word string) bool { return word == strings.ToUpper(word) })
+			name := slices.DeleteFunc(slices.Clone(all),
+				func(word string) bool { return word == strings.ToUpper(word) })
 			typed := strings.Join(words[:min(len(name), len(words))], " ")
 			if strings.EqualFold(typed, strings.Join(name, " ")) && len(typed) > len(best.Name) {
 				best = Hint{typed, t.startCommands(start, text), len(all) > 1 && len(words) >= len(all)}

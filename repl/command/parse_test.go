@@ -54,7 +54,8 @@ func TestParse(t *testing.T) {
 		}
 	}
 	every := &Command{Name: "every", Args: "TIME COMMAND…", New: func(f *flag.FlagSet) Run { f.Int("n", 0, ""); return nil }}
-	if _, parsed, err := every.Parse(strings.Fields("-n 2 1s get -stale a"), nil); err != nil || !slices.Equal(parsed.Args, []string{"1s", "get", "-stale", "a"}) {
+	if _, parsed, err := every.Parse(strings.Fields("-n 2 1s get -stale a"), nil); err != nil ||
+		!slices.Equal(parsed.Args, []string{"1s", "get", "-stale", "a"}) {
 		t.Errorf("%q, %v", parsed.Args, err)
 	}
 	if _, _, err := every.Parse([]string{"1s"}, nil); err == nil || err.Error() != "every: COMMAND is missing" {

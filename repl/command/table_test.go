@@ -63,7 +63,8 @@ func TestTable(t *testing.T) {
 		if words[last] == "" {
 			hinted = words[:last]
 		}
-		got := [2]string{testTable().Hint(hinted, common), strings.Join(testTable().Complete(t.Context(), new(Env), words[:last], words[last], common), " ")}
+		got := [2]string{testTable().Hint(hinted, common),
+			strings.Join(testTable().Complete(t.Context(), new(Env), words[:last], words[last], common), " ")}
 		if got != want {
 			t.Errorf("%q:\n got %q\nwant %q", line, got, want)
 		}

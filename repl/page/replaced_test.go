@@ -55,7 +55,8 @@ func TestCommandMeetsNewCluster(t *testing.T) {
 	replaceCluster(t, s, func() {
 		for _, line := range []string{"log n1 1 2", "get old -stale -at n1", "put k 1"} {
 			var out strings.Builder
-			code := s.Env.Serve(t.Context(), command.Guest{Out: &out, Columns: 200, Person: &transcript.Person{Hears: func(string) {}}}, line)
+			code := s.Env.Serve(t.Context(),
+				command.Guest{Out: &out, Columns: 200, Person: &transcript.Person{Hears: func(string) {}}}, line)
 			isExplained := strings.Contains(out.String(), "the playground got a new cluster while this command ran")
 			if code == print.ExitOK || !isExplained || rawError.MatchString(out.String()) {
 				t.Errorf("%s: exit code %d\n%s", line, code, &out)

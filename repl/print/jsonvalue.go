@@ -36,7 +36,8 @@ func CheckJSON(text []byte) error {
 	return err
 }
 
-// JSONTokens splits JSON into strings with their quotes, other values, and single characters of punctuation and white space.
+// JSONTokens splits JSON into strings with their quotes, other values, and single characters of punctuation and white
+// space.
 func JSONTokens(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for rest := text; rest != ""; {

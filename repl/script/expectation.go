@@ -75,8 +75,8 @@ func number(text string) (n *big.Float, isTime, ok bool) {
 	return new(big.Float).SetInt64(int64(d)), true, err == nil
 }
 
-// ReadExpectation reads `COMMAND… [OPERATOR WORD [@all]] [within TIME]`, which are the last words of a statement. Only unquoted
-// words are operators.
+// ReadExpectation reads `COMMAND… [OPERATOR WORD [@all]] [within TIME]`, which are the last words of a statement. Only
+// unquoted words are operators.
 func ReadExpectation(statement string, words []syntax.Word) (Expectation, error) {
 	e := Expectation{Written: statement, Once: statement, Operator: "succeeds"}
 	begin, end := words[0].At, len(statement)

@@ -25,7 +25,8 @@ type Term struct {
 	also string // other words that it explains, separated by commas
 }
 
-// findTerm returns a word. Letter case, the plural and what separates its parts do not matter: "commit index" is commitIndex.
+// findTerm returns a word. Letter case, the plural and what separates its parts do not matter: "commit index" is
+// commitIndex.
 func findTerm(name string) (Term, bool) {
 	matches := func(known string) bool { return known != "" && bare(known) == bare(name) }
 	for _, w := range glossary {

@@ -84,7 +84,8 @@ func (s *Session) unknownName(words []syntax.Word, unfinished bool) []syntax.Wor
 	found, _, err := table.Find(texts)
 	if err == nil && !s.lacksPlayground(found) {
 		for i := 1; found.Wraps() && i < len(words); i++ {
-			if table.Expects(texts[:i], s.flags(new(call))) == command.CommandParam && !strings.HasPrefix(texts[i], "-") {
+			if table.Expects(texts[:i], s.flags(new(call))) == command.CommandParam &&
+				!strings.HasPrefix(texts[i], "-") {
 				return s.unknownName(words[i:], unfinished)
 			}
 		}

@@ -10,8 +10,8 @@ import (
 // This file counts the commands of a line that change something. The undo of a browser tab needs that: a line
 // without such a command, such as `get city` or a typo, is not a step that it could take back.
 
-// CountChanges returns a context for a line. add gets 1 when a command of the line begins that may change something, also one
-// that another command runs. It gets -1 if that command turns out to have changed nothing.
+// CountChanges returns a context for a line. add gets 1 when a command of the line begins that may change something,
+// also one that another command runs. It gets -1 if that command turns out to have changed nothing.
 func CountChanges(ctx context.Context, add func(difference int)) context.Context {
 	return WithObserver(ctx, ObserverFunc(func(ctx context.Context, c *Command) context.Context {
 		if !c.Runs() || !MayChange(c.Parsed.Command, c.Parsed.Args) {

@@ -12,7 +12,8 @@ import (
 func TestOnceErasesNothing(t *testing.T) {
 	t.Parallel()
 	var shown strings.Builder
-	s := screen{out: &print.Printer{Out: &shown}, env: &command.Env{Person: command.Nobody{}, Host: new(command.Host)}, style: Once}
+	s := screen{out: &print.Printer{Out: &shown},
+		env: &command.Env{Person: command.Nobody{}, Host: new(command.Host)}, style: Once}
 	for _, text := range []string{"waiting for n1", "waiting for n2"} {
 		s.show(text, "", time.Second)
 		s.show(text, "", 2*time.Second)

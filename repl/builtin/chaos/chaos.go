@@ -174,6 +174,7 @@ func (r *run) passed(check any, load results) passed {
 
 // Draw implements print.Drawer.
 func (p passed) Draw(width int) string {
-	text := fmt.Sprintf("%s  %s, %s are linearizable, all nodes have the same data\n", color.GreenString("PASS"), words.Count(p.Faults, "fault"), p.Check)
+	text := fmt.Sprintf("%s  %s, %s are linearizable, all nodes have the same data\n",
+		color.GreenString("PASS"), words.Count(p.Faults, "fault"), p.Check)
 	return print.Prose(text + p.Load.Draw(0) + "\nRepeat the run with: " + p.Command).Draw(width)
 }

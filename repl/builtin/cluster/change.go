@@ -224,7 +224,8 @@ type taken struct {
 
 // Text implements print.Texter.
 func (t taken) Text() string {
-	return fmt.Sprintf("OK  snapshot of %s up to entry %d, %s; %s left in the log", t.Member, t.Index, t.Size, words.Count(t.Entries, "entry"))
+	return fmt.Sprintf("OK  snapshot of %s up to entry %d, %s; %s left in the log",
+		t.Member, t.Index, t.Size, words.Count(t.Entries, "entry"))
 }
 
 // Plain implements print.Plainer.

@@ -119,9 +119,12 @@ func (v view) judgeEtcdMajority(works bool) finding {
 	case !q.Majority() && !works:
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
 	case q.Tolerated() > 0:
-		return finding{ok, "majority", fmt.Sprintf("%s; %s tolerated", text, words.Count(q.Tolerated(), "more failure")), ""}
+		return finding{ok, "majority",
+			fmt.Sprintf("%s; %s tolerated", text, words.Count(q.Tolerated(), "more failure")), ""}
 	case q.Reachable < q.Voters:
-		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; the next failure may stop the cluster", q.Reachable, words.Count(q.Voters, "voter")), ""}
+		return finding{warning, "majority",
+			fmt.Sprintf("%d of %s reachable from here; the next failure may stop the cluster",
+				q.Reachable, words.Count(q.Voters, "voter")), ""}
 	default:
 		return finding{warning, "majority", text + "; no failure is tolerated", "Add members until there are three."}
 	}
@@ -136,7 +139,8 @@ func (v view) judgeEtcdMember(i int) (found []finding) {
 		found = append(found, finding{warning, m.Name, "it runs, but has no leader", "Check the network between the members."})
 	}
 	if behind := v.behind(s.AppliedIndex); behind > manyBehind {
-		found = append(found, finding{warning, m.Name, words.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
+		found = append(found, finding{warning, m.Name, words.Count(behind, "entry") + " behind",
+			"It catches up by itself unless the load is too high: `every 1s members`."})
 	}
 	if size := s.Resources.DiskNeededBytes; near(size, s.QuotaBytes) {
 		found = append(found, finding{warning, m.Name, fmt.Sprintf("its database has %v of a quota of %v", print.Size(size), print.Size(s.QuotaBytes)),

@@ -354,12 +354,16 @@ func (v view) judgeMember(i int) (found []finding) {
 		found = append(found, finding{warning, m.Name, detail, v.advise(condition.CauseCutOff)})
 	}
 	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !isStalled {
-		found = append(found, finding{warning, m.Name, words.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
+		found = append(found, finding{warning, m.Name, words.Count(behind, "entry") + " behind",
+			"It catches up by itself unless the load is too high: `every 1s members`."})
 	}
 	mayHaveRestarted := !v.FromLeader && !v.Faults.Arranged // an arranged node begins with unapplied entries
 	if s := own.Value; mayHaveRestarted && condition.Unapplied(s) > 0 {
-		found = append(found, finding{warning, m.Name, "it restarted and has not applied the last " + words.Count(s.LastLogIndex-s.AppliedIndex, "entry") + " of its log",
-			"It does so once there is a leader. Until then, stale reads and backups lack them."})
+		found = append(found,
+			finding{warning, m.Name,
+				"it restarted and has not applied the last " + words.Count(s.LastLogIndex-s.AppliedIndex,
+					"entry") + " of its log",
+				"It does so once there is a leader. Until then, stale reads and backups lack them."})
 	}
 	if !m.Voter {
 		found = append(found, finding{ok, m.Name, "a learner, which gets its vote once it has caught up", ""})

@@ -190,7 +190,8 @@ func lostMostKeys(older, newer backup.Summary) bool {
 }
 
 func describe(s backup.Summary) string {
-	return fmt.Sprintf("%s of cluster %s at revision %d", words.Count(s.Count, "key"), syntax.Quote(s.ClusterID), s.Revision)
+	return fmt.Sprintf("%s of cluster %s at revision %d",
+		words.Count(s.Count, "key"), syntax.Quote(s.ClusterID), s.Revision)
 }
 
 // readHead returns the header of a backup, without checking the rest.

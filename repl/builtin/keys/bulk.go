@@ -130,7 +130,8 @@ func howFar(p *backup.Plan, r backup.Result) string {
 func incomplete(p *backup.Plan, r backup.Result, err error) error {
 	verb, _ := verbs(p)
 	if err == nil && r.Changed > 0 {
-		err = fmt.Errorf("other clients changed %s during the %s, such as %s", words.Count(r.Changed, "key"), verb, syntax.Quote(r.Named[0]))
+		err = fmt.Errorf("other clients changed %s during the %s, such as %s",
+			words.Count(r.Changed, "key"), verb, syntax.Quote(r.Named[0]))
 	}
 	if err == nil || r.Done() == 0 && r.Unknown == 0 {
 		return err

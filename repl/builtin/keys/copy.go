@@ -81,7 +81,8 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	}
 	check := checkUndo(ctx, env, plan, losesKeys)
 	if t.dryRun {
-		env.Note("%s to add, %d to overwrite, %d equal.", words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete)
+		env.Note("%s to add, %d to overwrite, %d equal.",
+			words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete)
 		return t.preview(plan), nil
 	}
 	defer plan.Close() // an error concerns a temporary file that was deleted already
@@ -97,7 +98,8 @@ func notFound(ctx context.Context, env *command.Env, name string, isPrefix bool)
 		return command.NotFound("no key begins with %s", syntax.Quote(name))
 	}
 	if below, err := countKeys(ctx, env, client.Prefix(name), read{}); err == nil && below.Count > 0 {
-		return command.NotFound("key not found; for the %s with this prefix, add -prefix", words.Count(below.Count, "key"))
+		return command.NotFound("key not found; for the %s with this prefix, add -prefix",
+			words.Count(below.Count, "key"))
 	}
 	return errKeyNotFound
 }
@@ -168,7 +170,8 @@ func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Pl
 		check.noteOverwritten(ctx, env, " "+command.PasteArgument(t.To))
 	}
 	if err == nil && r.Changed > 0 {
-		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s", words.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))
+		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s",
+			words.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))
 	}
 	switch nothing := r.Put+r.Delete == 0; {
 	case err == nil && nothing && p.Same == 0: // another client was faster, or the lease has ended
@@ -217,7 +220,8 @@ func (t *transferring) preview(p *backup.Plan) iter.Seq2[plannedKey, error] {
 			}
 		}
 		if !t.force && p.Put > p.Added {
-			yield(plannedKey{}, &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.", words.Count(p.Put-p.Added, "key"))})
+			yield(plannedKey{}, &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.",
+				words.Count(p.Put-p.Added, "key"))})
 		}
 	}
 }

@@ -14,7 +14,9 @@ func TestEditorFails(t *testing.T) {
 	s := transcript.Start(t, table, 1)
 	must(t, s, "put k one")
 	transcript.PersonIn(s.Env).Hears = func(string) {}
-	transcript.PersonIn(s.Env).Edits = func(text []byte) ([]byte, error) { return append(text, '!'), errors.New("exit status 1") }
+	transcript.PersonIn(s.Env).Edits = func(text []byte) ([]byte, error) {
+		return append(text, '!'), errors.New("exit status 1")
+	}
 	transcript.PersonIn(s.Env).Confirms = func(string) bool { return false }
 	if said := must(t, s, "edit k"); value(t, s, "k") != "one" || !strings.Contains(said, "Your text is kept") {
 		t.Errorf("after a no: %s", said)

@@ -28,7 +28,8 @@ func TestHolderNoticesEachLossOfItsLock(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			testsched.Virtual(t, func(t *testing.T) {
 				ctx, c := t.Context(), clientWithSlowGets(t)
-				h, err := acquire(ctx, script.New(&command.Env{Client: c}, nil, nil, nil).Env, "l", time.Hour, unlimited)
+				h, err := acquire(ctx, script.New(&command.Env{Client: c}, nil, nil, nil).Env,
+					"l", time.Hour, unlimited)
 				if err != nil {
 					t.Fatal(err)
 				}

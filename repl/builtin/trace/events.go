@@ -39,7 +39,8 @@ var listEvents = &command.Command{
 			}
 			if hidden := len(r.events) - newestEvents; *since == 0 && hidden > 0 {
 				r.events = r.events[hidden:]
-				env.Note("%s not shown; -since 1h shows those of the last hour", words.Count(uint64(hidden), "earlier event"))
+				env.Note("%s not shown; -since 1h shows those of the last hour",
+					words.Count(uint64(hidden), "earlier event"))
 			}
 			r.note(env)
 			return eventsOf(r.events), nil

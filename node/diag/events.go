@@ -1,5 +1,5 @@
 // Package diag records what happens at a member and why: elections, votes, snapshots, failed
-// writes, and on request each step of a log entry. It also describes log entries. Nothing
+// writes, and on request each step of a log entry. It also describes log entries. No decision
 // depends on it, and nothing waits for it.
 package diag
 

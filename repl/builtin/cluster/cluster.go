@@ -1,5 +1,4 @@
-// Package cluster has the commands about the members of a cluster, and the arithmetic of their
-// majority.
+// Package cluster has the commands that show and change the members of a cluster, and `health` with its findings.
 package cluster
 
 import (

@@ -1,4 +1,4 @@
-// Package keys has the commands that read and write keys, and those for leases.
+// Package keys has the commands that read, write, watch, import and back up keys, and those for leases and locks.
 package keys
 
 import (

@@ -13,8 +13,8 @@ import (
 )
 
 // notForPlayground matches advice that only the operator of a real cluster can follow.
-var notForPlayground = regexp.MustCompile(
-	`(?i) -join| -peers|recover\b|MTU|firewall|systemd|NTP|-advertise|-heartbeat|check (the|its|that|their)|the address`)
+var notForPlayground = regexp.MustCompile(`(?i) -join| -peers|recover\b|MTU|firewall|systemd|NTP|` +
+	`-advertise|-heartbeat|check (the|its|that|their)|the address`)
 
 // playgroundTroubles have the command that cures each of them. afar is the cure that a second terminal names, if it
 // cannot tell the trouble from another one. The answer to that command leads on.
@@ -61,7 +61,8 @@ func (n *newcomer) secondTerminal() *newcomer {
 	return second
 }
 
-// Wherever a person meets a trouble of a playground, the advice names the command that cures it, and that command works.
+// Wherever a person meets a trouble of a playground, the advice names the command that cures it, and that
+// command works.
 func TestAdviceNamesTheCure(t *testing.T) {
 	testsched.Slow(t)
 	t.Parallel()

@@ -65,8 +65,8 @@ func (l *Lookout) Glance(ctx context.Context, env *command.Env) (Condition, erro
 	return l.look(ctx, &survey{env: env, hurried: true})
 }
 
-// Follow is Look for a caller that shows the cluster live. It passes the facts to found as soon as it has any, and again
-// whenever it has asked for the leader's verdict.
+// Follow is Look for a caller that shows the cluster live. It passes the facts to found as soon as it has any,
+// and again whenever it has asked for the leader's verdict.
 func (l *Lookout) Follow(ctx context.Context, env *command.Env, found func(Facts)) (Condition, error) {
 	return l.look(ctx, &survey{env: env, found: found})
 }

@@ -284,7 +284,8 @@ func (v view) judgeMajority(failed error) finding {
 	case !v.FromLeader && v.Faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader && slices.ContainsFunc(v.links, Link.Failed):
-		return finding{warning, "majority", text + "; not all members reach each other", v.advise(condition.CauseCutOff)}
+		return finding{warning, "majority", text + "; not all members reach each other",
+			v.advise(condition.CauseCutOff)}
 	case !v.FromLeader:
 		text = fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other",
 			q.Reachable, words.Count(q.Voters, "voter"))

@@ -22,7 +22,8 @@ func healthy() view {
 		}
 		v.Members = append(v.Members, client.MemberStatus{Member: client.Member{Name: name}, Role: role, Voter: true,
 			Reachable: true, LastContact: time.Duration(i) * time.Millisecond})
-		s := client.Status{Role: role, CommitIndex: 5000, QuotaBytes: 10 << 10, Self: client.Member{Name: name, Version: "0.2.0"}}
+		s := client.Status{Role: role, CommitIndex: 5000, QuotaBytes: 10 << 10, Self: client.Member{Name: name,
+			Version: "0.2.0"}}
 		s.AppliedIndex, s.Term, s.Uptime = 5000, 3, time.Hour
 		v.Own = append(v.Own, command.Answer[client.Status]{Member: name, Value: s})
 	}
@@ -48,34 +49,48 @@ func TestJudge(t *testing.T) {
 		failed error
 		want   []string // all findings that are not ok, by their beginning
 	}{
-		"healthy":              {want: nil},
-		"one fails":            {change: func(v *view) { fail(v, 2, false) }, want: []string{"warning majority: 2 of 3 voters are reachable, 2 are needed; the next failure", "warning n3: connection refused; last contact 2.0 ms ago"}},
-		"backups have stopped": {change: func(v *view) { v.Own[1].Value.LastBackup = inDays(-2) }, want: []string{"warning backups: the last full one was at"}},
+		"healthy": {want: nil},
+		"one fails": {change: func(v *view) { fail(v, 2, false) },
+			want: []string{"warning majority: 2 of 3 voters are reachable, 2 are needed; the next failure",
+				"warning n3: connection refused; last contact 2.0 ms ago"}},
+		"backups have stopped": {change: func(v *view) { v.Own[1].Value.LastBackup = inDays(-2) },
+			want: []string{"warning backups: the last full one was at"}},
 		"one member has missed the last backup": {change: func(v *view) {
 			v.Own[0].Value.LastBackup, v.Own[1].Value.LastBackup = inDays(-1), inDays(-2)
 		}},
 		"no majority": {change: func(v *view) { fail(v, 1, false); fail(v, 2, false) }, failed: client.ErrNoQuorum,
-			want: []string{"bad writes: refused, since the leader has no majority", "bad majority: 1 of 3", "warning n2: connection refused", "warning n3: connection refused"}},
+			want: []string{"bad writes: refused, since the leader has no majority", "bad majority: 1 of 3",
+				"warning n2: connection refused", "warning n3: connection refused"}},
 		"no leader": {change: func(v *view) {
 			v.FromLeader, v.Own[0].Value.Role = false, client.RoleFollower
-		}, failed: client.ErrNoLeader, want: []string{"bad writes: refused, since there is no leader", "bad leader: none", "warning majority: 3 of 3 voters reachable from here"}},
-		"no leader, one fails": {change: func(v *view) { v.FromLeader = false; fail(v, 0, false) }, failed: client.ErrNoLeader,
-			want: []string{"bad writes", "bad leader: none", "warning majority: 2 of 3", "warning n1: connection refused"}},
+		}, failed: client.ErrNoLeader,
+			want: []string{"bad writes: refused, since there is no leader", "bad leader: none",
+				"warning majority: 3 of 3 voters reachable from here"}},
+		"no leader, one fails": {change: func(v *view) { v.FromLeader = false; fail(v, 0, false) },
+			failed: client.ErrNoLeader,
+			want: []string{"bad writes", "bad leader: none", "warning majority: 2 of 3",
+				"warning n1: connection refused"}},
 		"no leader, one has moved": {change: func(v *view) {
 			v.FromLeader = false
 			fail(v, 0, false)
 			for i := range v.Own[1:] {
-				v.Own[i+1].Value.Unreachable = []client.UnreachableMember{{Name: "n1", Address: "a:1", Reason: "connection refused"}}
+				v.Own[i+1].Value.Unreachable = []client.UnreachableMember{{Name: "n1", Address: "a:1",
+					Reason: "connection refused"}}
 			}
 		}, failed: client.ErrNoLeader,
-			want: []string{"bad writes", "bad leader: none", "warning majority: 2 of 3", "warning n1: the other members cannot connect to it at a:1: connection refused"}},
+			want: []string{"bad writes", "bad leader: none", "warning majority: 2 of 3",
+				"warning n1: the other members cannot connect to it at a:1: connection refused"}},
 		"no leader, one is not found": {change: func(v *view) {
 			v.FromLeader, v.Own[0].Value.Role = false, client.RoleFollower
-			v.Own[0].Value.Unreachable = []client.UnreachableMember{{Name: "n2", Address: "a:1", Reason: "connection refused"}}
-			v.Own[2].Value.Unreachable = []client.UnreachableMember{{Name: "n2", Address: "a:2", Reason: "no route to host"}}
+			v.Own[0].Value.Unreachable = []client.UnreachableMember{{Name: "n2", Address: "a:1",
+				Reason: "connection refused"}}
+			v.Own[2].Value.Unreachable = []client.UnreachableMember{{Name: "n2", Address: "a:2",
+				Reason: "no route to host"}}
 		}, failed: client.ErrNoLeader,
-			want: []string{"bad writes", "bad leader: none", "warning majority: 3 of 3", "warning n2: it runs, but other members cannot connect to it at a:1: connection refused, a:2: no route to host"}},
-		"founded again": {change: func(v *view) { v.Own[2].Value.WantedBy = "c0ffee" }, want: []string{"bad n3: the members of another cluster, c0ffee, take it"}},
+			want: []string{"bad writes", "bad leader: none", "warning majority: 3 of 3",
+				"warning n2: it runs, but other members cannot connect to it at a:1: connection refused, a:2: no route to host"}},
+		"founded again": {change: func(v *view) { v.Own[2].Value.WantedBy = "c0ffee" },
+			want: []string{"bad n3: the members of another cluster, c0ffee, take it"}},
 		"of another cluster": {change: func(v *view) {
 			fail(v, 2, false)
 			v.Members[2].KVAddress, v.Own[2].Err = "a:3", kverr.ErrClusterMismatch
@@ -88,46 +103,74 @@ func TestJudge(t *testing.T) {
 				v.Own[i].Value.Role, v.Own[i].Value.ClusterName = client.RoleWaiting, "kv"
 			}
 		}, want: []string{"bad majority: 1 of 3", "warning n2: it is starting", "warning n3: it is starting"}},
-		"one voter":       {change: func(v *view) { v.Members, v.Own = v.Members[:1], v.Own[:1] }, want: []string{"warning majority: 1 of 1 voter is reachable, 1 is needed; no failure is tolerated"}},
-		"two voters":      {change: func(v *view) { v.Members, v.Own = v.Members[:2], v.Own[:2] }, want: []string{"warning majority: 2 of 2 voters are reachable, 2 are needed; no failure is tolerated"}},
-		"a learner":       {change: func(v *view) { v.Members[2].Voter = false }, want: []string{"warning majority: 2 of 2"}},
-		"slow write":      {took: time.Second, want: []string{"warning writes: a write took 1.00 s"}},
-		"far behind":      {change: func(v *view) { v.Own[1].Value.AppliedIndex = 100 }, want: []string{"warning n2: 4900 entries behind"}},
+		"one voter": {change: func(v *view) { v.Members, v.Own = v.Members[:1], v.Own[:1] },
+			want: []string{"warning majority: 1 of 1 voter is reachable, 1 is needed; no failure is tolerated"}},
+		"two voters": {change: func(v *view) { v.Members, v.Own = v.Members[:2], v.Own[:2] },
+			want: []string{"warning majority: 2 of 2 voters are reachable, 2 are needed; no failure is tolerated"}},
+		"a learner": {change: func(v *view) { v.Members[2].Voter = false },
+			want: []string{"warning majority: 2 of 2"}},
+		"slow write": {took: time.Second, want: []string{"warning writes: a write took 1.00 s"}},
+		"far behind": {change: func(v *view) { v.Own[1].Value.AppliedIndex = 100 },
+			want: []string{"warning n2: 4900 entries behind"}},
 		"a little behind": {change: func(v *view) { v.Own[1].Value.AppliedIndex = 4990 }},
-		"stalled disk":    {change: func(v *view) { v.Own[1].Value.Stalled = time.Minute }, want: []string{"warning n2: its disk has been busy"}},
-		"nearly full":     {change: func(v *view) { v.Own[2].Value.LiveBytes = 9 << 10 }, want: []string{"warning quota: 9.0 KiB of 10.0 KiB used, 90%"}},
-		"no key fits":     {change: func(v *view) { v.Own[2].Value.LiveBytes = 10<<10 - 200 }, want: []string{"bad writes: the quota refuses", "bad quota: 9.8 KiB of 10.0 KiB used, 98%"}},
-		"many leases":     {change: func(v *view) { v.Own[2].Value.Leases, v.Own[2].Value.Resources.MaxLeases = 9, 10 }, want: []string{"warning leases: 9 of 10"}},
-		"all leases":      {change: func(v *view) { v.Own[2].Value.Leases, v.Own[2].Value.Resources.MaxLeases = 10, 10 }, want: []string{"bad leases: 10 of 10"}},
-		"enough":          {change: has(client.Resources{DiskFreeBytes: 9, DiskNeededBytes: 9, MemoryBytes: 99, Connections: 7, MaxConnections: 10, CertificateExpiry: inDays(31)})},
-		"no space":        {change: has(client.Resources{DiskNeededBytes: 9}), want: []string{"warning n2: its disk has 0 B free"}},
-		"memory":          {change: has(client.Resources{MemoryBytes: 9, MemoryLimitBytes: 10}), want: []string{"warning n2: it uses 9 B of its memory limit of 10 B"}},
-		"connections":     {change: has(client.Resources{Connections: 20, MaxConnections: 24}), want: []string{"warning n2: it has 20 of at most 24"}},
-		"CA expires":      {change: has(client.Resources{Certificate: "CN=ca", CertificateIsCA: true, CertificateExpiry: inDays(9)}), want: []string{`warning n2: its CA certificate "CN=ca" expires in 9 days`}},
-		"expired":         {change: has(client.Resources{Certificate: "CN=n2", CertificateExpiry: inDays(-1)}), want: []string{`bad n2: its certificate "CN=n2" has expired`}},
+		"stalled disk": {change: func(v *view) { v.Own[1].Value.Stalled = time.Minute },
+			want: []string{"warning n2: its disk has been busy"}},
+		"nearly full": {change: func(v *view) { v.Own[2].Value.LiveBytes = 9 << 10 },
+			want: []string{"warning quota: 9.0 KiB of 10.0 KiB used, 90%"}},
+		"no key fits": {change: func(v *view) { v.Own[2].Value.LiveBytes = 10<<10 - 200 },
+			want: []string{"bad writes: the quota refuses", "bad quota: 9.8 KiB of 10.0 KiB used, 98%"}},
+		"many leases": {change: func(v *view) {
+			v.Own[2].Value.Leases, v.Own[2].Value.Resources.MaxLeases = 9,
+				10
+		}, want: []string{"warning leases: 9 of 10"}},
+		"all leases": {change: func(v *view) {
+			v.Own[2].Value.Leases, v.Own[2].Value.Resources.MaxLeases = 10,
+				10
+		}, want: []string{"bad leases: 10 of 10"}},
+		"enough": {change: has(client.Resources{DiskFreeBytes: 9, DiskNeededBytes: 9, MemoryBytes: 99,
+			Connections: 7, MaxConnections: 10, CertificateExpiry: inDays(31)})},
+		"no space": {change: has(client.Resources{DiskNeededBytes: 9}),
+			want: []string{"warning n2: its disk has 0 B free"}},
+		"memory": {change: has(client.Resources{MemoryBytes: 9, MemoryLimitBytes: 10}),
+			want: []string{"warning n2: it uses 9 B of its memory limit of 10 B"}},
+		"connections": {change: has(client.Resources{Connections: 20, MaxConnections: 24}),
+			want: []string{"warning n2: it has 20 of at most 24"}},
+		"CA expires": {change: has(client.Resources{Certificate: "CN=ca", CertificateIsCA: true,
+			CertificateExpiry: inDays(9)}), want: []string{`warning n2: its CA certificate "CN=ca" expires in 9 days`}},
+		"expired": {change: has(client.Resources{Certificate: "CN=n2", CertificateExpiry: inDays(-1)}),
+			want: []string{`bad n2: its certificate "CN=n2" has expired`}},
 		"client expires": {change: func(v *view) { v.credentials = &client.Credentials{Chain: []*x509.Certificate{{NotAfter: inDays(3)}}} },
 			want: []string{"warning client: the certificate of this client expires in 3 days"}},
 		"cannot store": {change: has(client.Resources{Failure: "its log was deleted"}),
 			want: []string{"warning majority: 3 of 3 voters are reachable, 2 are needed; 1 of them cannot store entries; the next failure", "bad n2: its log was deleted"}},
 		"a clock is off, and one is not known": {change: func(v *view) {
-			v.Own[0].Value.ClockOffset, v.Own[0].Value.ClockError, v.Own[1].Value.ClockError = -30*time.Second, time.Millisecond, time.Millisecond
+			v.Own[0].Value.ClockOffset, v.Own[0].Value.ClockError, v.Own[1].Value.ClockError = -30*time.Second,
+				time.Millisecond, time.Millisecond
 		}, want: []string{"warning n1: its clock is 30.0 s behind that of n2"}},
 		"a long round trip": {change: func(v *view) {
-			v.Own[0].Value.ClockOffset, v.Own[0].Value.ClockError, v.Own[1].Value.ClockError = 6*time.Second, 2*time.Second, time.Millisecond
+			v.Own[0].Value.ClockOffset, v.Own[0].Value.ClockError, v.Own[1].Value.ClockError = 6*time.Second,
+				2*time.Second, time.Millisecond
 		}},
 		"a version with two digits": {
 			change: func(v *view) { v.Own[2].Value.Self.Version = "0.10.0" },
 			want:   []string{"warning versions: 0.2.0 on n1, n2; 0.10.0 on n3"},
 		},
-		"two versions": {change: func(v *view) { v.Own[2].Value.Self.Version = "0.1.0" }, want: []string{"warning versions: 0.1.0 on n3; 0.2.0 on n1, n2"}},
-		"cut off":      {change: func(v *view) { v.Members[1].Reachable = false }, want: []string{"warning majority: 2 of 3", "warning n2: it runs, but the leader does not reach it"}},
+		"two versions": {change: func(v *view) { v.Own[2].Value.Self.Version = "0.1.0" },
+			want: []string{"warning versions: 0.1.0 on n3; 0.2.0 on n1, n2"}},
+		"cut off": {change: func(v *view) { v.Members[1].Reachable = false },
+			want: []string{"warning majority: 2 of 3", "warning n2: it runs, but the leader does not reach it"}},
 		"just elected": {change: func(v *view) {
 			v.Leader = client.Leader{Name: "n1", Term: 3}
 			v.Members[1].Reachable, v.Members[1].NeverContacted, v.Own[1].Value.Leader = false, true, v.Leader
 			v.Members[1].Awaited = true
 		}},
-		"hidden from the client": {change: func(v *view) { fail(v, 1, true) }, want: []string{"warning n2: the leader reaches it, this client does not"}},
-		"hidden leader": {change: func(v *view) { fail(v, 0, true); v.Leader = client.Leader{Name: "n1", Address: "a:1"} },
+		"hidden from the client": {change: func(v *view) { fail(v, 1, true) },
+			want: []string{"warning n2: the leader reaches it, this client does not"}},
+		"hidden leader": {change: func(v *view) {
+			fail(v, 0, true)
+			v.Leader = client.Leader{Name: "n1",
+				Address: "a:1"}
+		},
 			want: []string{"warning leader: n1, which does not answer this client",
 				"warning n1: another member reaches it"}},
 	} {

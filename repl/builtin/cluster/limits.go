@@ -39,7 +39,8 @@ func (v view) newest() (newest client.Status) {
 // write of `health` adds nothing, so it cannot tell.
 func (v view) full() bool {
 	s := v.newest()
-	refused := slices.ContainsFunc(v.Own, func(own command.Answer[client.Status]) bool { return own.Value.Resources.QuotaRefused })
+	refused := slices.ContainsFunc(v.Own,
+		func(own command.Answer[client.Status]) bool { return own.Value.Resources.QuotaRefused })
 	return near(s.LiveBytes, s.QuotaBytes) && (refused || s.LiveBytes+smallestKey > s.QuotaBytes)
 }
 

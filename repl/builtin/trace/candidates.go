@@ -55,7 +55,8 @@ func (x *explanation) sayDelays(r record) bool {
 	}
 	delays := r.measures.present.Obstacles()
 	// While messages are held, no election runs, so a slow disk is not what delays one.
-	if len(delays) == 0 || r.measures.present.Held || cluster.LinkedGroup(voters, quorum.Majority(r.voters), mayWork) == nil {
+	isSlow := len(delays) > 0 && !r.measures.present.Held
+	if !isSlow || cluster.LinkedGroup(voters, quorum.Majority(r.voters), mayWork) == nil {
 		return false
 	}
 	x.say("Enough voters answer, but elections are slow: %s.", strings.Join(delays, ", and "))

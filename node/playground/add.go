@@ -62,9 +62,10 @@ func (c *Cluster) openNew(name string) (*slot, *node.Node, error) {
 func (c *Cluster) join(ctx context.Context, s *slot, n *node.Node, addrs []string) error {
 	err := n.Join(ctx, addrs)
 	if id, _ := n.Cluster(); id == "" && err != nil {
-		c.staffing.Lock()
-		defer c.staffing.Unlock()
-		c.undoAdd(s, n)
+		if c.lockStaffing() == nil { // after Close, the directory is not the playground's to change
+			defer c.staffing.Unlock()
+			c.undoAdd(s, n)
+		}
 		return err
 	}
 	s.mu.Lock()

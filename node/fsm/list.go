@@ -16,21 +16,27 @@ func List(keys Keys, req *kvv1.ListRequest) (items []*Item, more bool, count uin
 		return nil, false, uint64(keys.Count(within))
 	}
 	byKey := req.GetSortBy() <= kvv1.SortBy_SORT_BY_KEY
+	trim := func() {
+		if !byKey {
+			sortItems(items, req.GetSortBy(), req.GetReverse())
+		}
+		if more {
+			items = slices.Delete(items, int(req.GetLimit()), len(items))
+		}
+	}
 	keys.Scan(within, byKey && req.GetReverse(), func(it *Item) bool {
 		count++
 		if inBounds(it.ModRevision, req.GetMinModRevision(), req.GetMaxModRevision()) &&
 			inBounds(it.CreateRevision, req.GetMinCreateRevision(), req.GetMaxCreateRevision()) {
 			items = append(items, it)
 		}
-		more = !inBounds(uint64(len(items)), 0, req.GetLimit())
+		more = more || !inBounds(uint64(len(items)), 0, req.GetLimit())
+		if more && uint64(len(items))/2 >= req.GetLimit() { // so the time and the memory of a sort depend on the limit
+			trim()
+		}
 		return !more || !byKey
 	})
-	if !byKey {
-		sortItems(items, req.GetSortBy(), req.GetReverse())
-	}
-	if more {
-		items = slices.Delete(items, int(req.GetLimit()), len(items))
-	}
+	trim()
 	switch {
 	case !req.GetCount():
 		count = 0

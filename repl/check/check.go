@@ -18,6 +18,8 @@ type Report struct {
 	// Operations counts all operations, also those that were pruned, Keys their keys. Unknown of the
 	// operations have no answer.
 	Operations, Keys, Unknown int
+	// Unchecked of the operations may contradict a change that was forgotten; see MaxKeys. Linearizable ignores them.
+	Unchecked int
 	// Took is the time that the check took.
 	Took time.Duration
 	// Violation has a few operations that are not linearizable, in the order in which they began. Reason
@@ -46,17 +48,16 @@ func (h *History) check(all bool) Report {
 	if !all {
 		keys = fresh
 	}
-	r := Report{Stopped: h.Stopped()}
+	r := Report{Stopped: h.Stopped(), Keys: f.keys}
 	for _, k := range keys {
-		c := k.pruned
 		for _, o := range k.ops {
-			c.add(o)
+			f.add(k, o)
 		}
-		if c.all > 0 {
+		if len(k.ops) > 0 && !k.pruned {
 			r.Keys++
 		}
-		r.Operations, r.Unknown = r.Operations+c.all, r.Unknown+c.unknown
 	}
+	r.Operations, r.Unknown, r.Unchecked = f.all, f.unknown, f.unchecked
 	o := newOrder(keys, f)
 	r.Linearizable, r.shown = o.violation == nil, o.actions
 	if v := o.violation; v != nil {

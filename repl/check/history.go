@@ -8,10 +8,15 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"kv/client"
 )
 
 // defaultInterval is the default number of operations between two checks. They take about 15 MB.
 const defaultInterval = 50_000
+
+// MaxKeys is the number of keys from which on a history forgets those that are idle and not owned, when it is pruned.
+const MaxKeys = 50_000
 
 // History holds the operations of clients. It is safe for concurrent use.
 //
@@ -27,31 +32,37 @@ type History struct {
 
 	mu      sync.Mutex // guards what follows
 	keys    map[string]*keyHistory
-	held    int   // number of operations in keys
-	pruneAt int   // value of held at which the history is pruned
-	stopped bool  // at a violation
-	floor   floor // of the pruned operations
+	owned   []*keyHistory // those that are not open
+	held    int           // number of operations in keys
+	pruneAt int           // value of held at which the history is pruned
+	stopped bool          // at a violation
+	floor   floor         // of the pruned operations
 }
 
 // keyHistory holds the operations on a key. Those that have ended do not change any more.
 type keyHistory struct {
-	key     string
-	open    bool                    // other clients may write the key
-	initial change                  // the state before ops
-	ops     []*Operation            // in the order in which they ended
-	running map[*Operation]struct{} // begun, not ended
-	pruned  counts                  // operations that were checked and removed
+	key       string
+	open      bool                    // other clients may write the key
+	initial   change                  // the state before ops
+	ops       []*Operation            // in the order in which they ended
+	running   map[*Operation]struct{} // begun, not ended
+	pruned    bool                    // some of its operations were checked and removed
+	forgotten uint64                  // that of the floor when this record began
 	// original is what a snapshot was copied from. In a snapshot, ops are in the order of their calls.
 	original *keyHistory
 }
 
-// counts are numbers of operations: all, and those without an answer.
-type counts struct{ all, unknown int }
+// counts are numbers of operations: all, those without an answer, and those that cannot be checked.
+type counts struct{ all, unknown, unchecked int }
 
-func (c *counts) add(o *Operation) {
+func (c *counts) add(k *keyHistory, o *Operation) {
 	c.all++
 	if o.Unknown {
 		c.unknown++
+	}
+	isOld := func(s observation) bool { return cmp.Or(s.revision, s.store) <= k.forgotten }
+	if k.forgotten > 0 && slices.ContainsFunc(o.observations(), isOld) {
+		c.unchecked++
 	}
 }
 
@@ -82,29 +93,29 @@ func (h *History) Own(key string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	k := h.of(key)
-	k.open, k.initial = false, change{absent: true}
+	k.open, k.forgotten, k.initial = false, 0, change{absent: true}
+	h.owned = append(h.owned, k)
 }
 
 // ChangedElsewhere declares that something other than a recorded operation may change the keys
-// that match, now or later: an unrecorded transaction, the end of a lease, a range delete.
-func (h *History) ChangedElsewhere(match func(key string) bool) {
+// of a range, now or later: an unrecorded transaction, the end of a lease, a range delete.
+func (h *History) ChangedElsewhere(keys client.Range) {
 	if h == nil {
 		return
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for key, k := range h.keys {
-		if match(key) {
-			k.open = true
-		}
-	}
+	h.owned = slices.DeleteFunc(h.owned, func(k *keyHistory) bool {
+		k.open = keys.Contains(k.key)
+		return k.open
+	})
 }
 
 // of returns the history of a key. The caller holds mu.
 func (h *History) of(key string) *keyHistory {
 	k := h.keys[key]
 	if k == nil {
-		k = &keyHistory{key: key, open: true, running: map[*Operation]struct{}{}}
+		k = &keyHistory{key: key, open: true, running: map[*Operation]struct{}{}, forgotten: h.floor.forgotten}
 		h.keys[key] = k
 	}
 	return k
@@ -194,7 +205,7 @@ func (h *History) Reset() {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.keys, h.held, h.pruneAt, h.stopped, h.floor = map[string]*keyHistory{}, 0, h.interval, false, floor{}
+	h.keys, h.owned, h.held, h.pruneAt, h.stopped, h.floor = map[string]*keyHistory{}, nil, 0, h.interval, false, floor{}
 }
 
 // Stopped reports whether the history found a violation, and does not record any more.

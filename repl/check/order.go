@@ -35,10 +35,13 @@ type action struct {
 	refused *timeline
 }
 
-// floor is the revision that the clients knew at a time, from operations that were pruned.
+// floor is what is left of the operations that were pruned.
 type floor struct {
-	revision uint64
-	at       time.Duration
+	revision  uint64 // that the clients knew at the time at
+	at        time.Duration
+	forgotten uint64 // changes up to this revision may have been forgotten with their keys
+	keys      int    // that had such operations
+	counts
 }
 
 // order is the order of all operations.

@@ -35,7 +35,8 @@ func (h *History) prune() {
 }
 
 // remove removes the operations that ended before a floor. Of the writes without an answer it removes
-// those whose value was read by then: which of the others explains a change is only a guess. The caller holds mu.
+// those whose value was read by then: which of the others explains a change is only a guess. It also forgets
+// keys; see MaxKeys. The caller holds mu.
 func (h *History) remove(timelines []*timeline, f floor) {
 	h.floor = f
 	for _, t := range timelines {
@@ -49,7 +50,11 @@ func (h *History) remove(timelines []*timeline, f floor) {
 			if o.Return >= f.at && !(o.Unknown && resolved[o.Call]) {
 				return false
 			}
-			t.original.pruned.add(o)
+			if !t.original.pruned {
+				h.floor.keys++
+			}
+			t.original.pruned = true
+			h.floor.add(t.original, o)
 			h.held--
 			return true
 		})
@@ -59,5 +64,9 @@ func (h *History) remove(timelines []*timeline, f floor) {
 			}
 		}
 		t.original.initial.by = nil
+		if k := t.original; len(timelines)-len(h.owned) >= MaxKeys && k.open && len(k.ops)+len(k.running) == 0 {
+			h.floor.forgotten = max(h.floor.forgotten, k.initial.revision)
+			delete(h.keys, k.key)
+		}
 	}
 }

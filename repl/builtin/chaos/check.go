@@ -73,6 +73,13 @@ func drawPage(env *command.Env, file string, r check.Report) error {
 // prove a violation.
 func verdictOf(ctx context.Context, env *command.Env, r check.Report) (any, error) {
 	all := checked{Operations: r.Operations, Keys: r.Keys, Unknown: r.Unknown, Took: print.Duration(r.Took), Verdict: "linearizable"}
+	if r.Keys > check.MaxKeys {
+		env.Note("check forgets its keys when it has %d, so it may have counted a key twice.", check.MaxKeys)
+	}
+	if r.Linearizable && r.Unchecked > 0 {
+		const format = "Undecided: %d of %s could not be checked, because their keys may be among the forgotten ones."
+		return nil, &command.VerdictError{Kind: command.Undecided, Text: fmt.Sprintf(format, r.Unchecked, all)}
+	}
 	if r.Linearizable {
 		return all, nil
 	}

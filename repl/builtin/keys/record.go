@@ -2,7 +2,6 @@ package keys
 
 import (
 	"context"
-	"slices"
 
 	"kv/client"
 	"kv/repl/check"
@@ -52,9 +51,9 @@ func (r read) get(ctx context.Context, env *command.Env, key string) (client.Get
 // unrecorded returns the client for a write that the history cannot describe. The write counts as
 // one by another client, which may change any of the keys.
 func unrecorded(env *command.Env, keys ...client.Range) *client.Client {
-	env.History.ChangedElsewhere(func(key string) bool {
-		return slices.ContainsFunc(keys, func(r client.Range) bool { return r.Contains(key) })
-	})
+	for _, r := range keys {
+		env.History.ChangedElsewhere(r)
+	}
 	return env.Client
 }
 

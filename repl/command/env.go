@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/check"
+	"kv/repl/job"
 )
 
 // Env is what commands may use. The session that runs a command owns it.
@@ -99,6 +100,8 @@ type Program struct {
 	// LockTTL is the time to live of the lock under which the program runs, 0 for none. On Linux, all descendants of
 	// such a program end with it. If this process is stopped, it ends within two thirds of that time.
 	LockTTL time.Duration
+	// Series is that of a command which runs a program again and again; may be nil.
+	Series *job.Series
 }
 
 // Guest is a person or a program elsewhere, such as at a web page. Their commands reach neither files nor programs.

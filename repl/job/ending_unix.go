@@ -55,7 +55,7 @@ func (s *supervisor) finished() bool {
 		return true
 	case s.program != 0:
 		return false
-	case s.adopts && s.childless: // each descendant has an ancestor among the children
+	case s.leftNothing(): // each descendant has an ancestor among the children
 		return true
 	case s.tracksAll():
 		return false

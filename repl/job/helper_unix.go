@@ -3,6 +3,7 @@
 package job
 
 import (
+	"encoding/gob"
 	"os"
 	"os/signal"
 	"slices"
@@ -17,14 +18,14 @@ const (
 	relayName      = "job-relay"
 )
 
-// helpers take one number as their argument.
-var helpers = map[string]func(int){supervisorName: supervisorMain, relayName: relayMain}
+// helpers get the descriptor of a socket as their argument, on which they talk to kv.
+var helpers = map[string]func(<-chan order, *gob.Encoder){supervisorName: supervisorMain, relayName: relayMain}
 
 func init() {
 	if len(os.Args) != 2 || helpers[os.Args[0]] == nil {
 		return
 	}
-	argument, err := strconv.Atoi(os.Args[1])
+	fd, err := strconv.Atoi(os.Args[1])
 	if err != nil {
 		return
 	}
@@ -32,12 +33,13 @@ func init() {
 	// A helper survives these signals. It catches them, because the program would inherit that they are ignored.
 	stops := []os.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU}
 	signal.Notify(make(chan os.Signal, 1), slices.Concat(endingSignals(), stops, []os.Signal{syscall.SIGPIPE})...)
-	helpers[os.Args[0]](argument)
-	syscall.Exit(0) // os.Exit would run the hooks of the race detector and of coverage
+	go func() { // an initializer is locked to its thread, which makes each wait expensive
+		socket := socketFile(fd)
+		helpers[os.Args[0]](receive[order](gob.NewDecoder(socket)), gob.NewEncoder(socket))
+		syscall.Exit(0) // os.Exit would run the hooks of the race detector and of coverage
+	}()
+	select {}
 }
-
-// helperArgs returns the arguments that make this executable a helper.
-func helperArgs(name string, argument int) []string { return []string{name, strconv.Itoa(argument)} }
 
 // notIgnored leaves out the signals that this process ignores, as it does SIGHUP under nohup.
 func notIgnored(signals ...os.Signal) []os.Signal { return slices.DeleteFunc(signals, signal.Ignored) }

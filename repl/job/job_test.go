@@ -4,7 +4,6 @@ package job
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -145,21 +144,10 @@ func TestSilenceLimits(t *testing.T) {
 // The supervisor takes the grace from the plan. With none, SIGKILL is the first signal that the program gets.
 func TestSilenceEndsTheJob(t *testing.T) {
 	t.Parallel()
-	relay, err := startRelay()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer relay.close()
 	cmd := exec.Command("sleep", "3600")
-	supervisor, err := startSupervisor(cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer supervisor.close()
-	supervisor.send(plan{Path: cmd.Path, Args: cmd.Args, Group: relay.group(), Locked: true})
-	var last report
-	for last = range supervisor.reports {
-	}
+	j := startPlan(t, cmd, plan{Locked: true})
+	defer j.Close()
+	last := j.follow(nil, nil)
 	if last.Failure == "" || last.Status.Signal() != syscall.SIGKILL {
 		t.Errorf("the last report is %+v", last)
 	}
@@ -214,30 +202,28 @@ func TestSupervisedJobFinishesItsOutput(t *testing.T) {
 
 // runPlan runs a line, and signals the job once it has printed something. warning is its standard error.
 func runPlan(t *testing.T, line string, p plan, sig syscall.Signal) (last report, warning string) {
-	relay, err := startRelay()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer relay.close()
 	r, w := io.Pipe()
 	var stderr strings.Builder
 	cmd := exec.Command("/bin/sh", "-c", line)
 	cmd.Stdout, cmd.Stderr = w, &stderr
-	supervisor, err := startSupervisor(cmd)
-	if err := cmp.Or(err, relay.ready()); err != nil {
+	p.MaxSilence = time.Hour
+	j := startPlan(t, cmd, p)
+	_, _ = r.Read(make([]byte, 1))
+	j.forward(sig)
+	last = j.follow(nil, nil)
+	j.Close()
+	return last, stderr.String()
+}
+
+// startPlan starts a program with the other fields of a plan.
+func startPlan(t *testing.T, cmd *exec.Cmd, p plan) *job {
+	j := &job{Series: new(Series), echoes: map[os.Signal]int{}}
+	if err := j.startHelpers(cmd); err != nil {
 		t.Fatal(err)
 	}
-	p.Path, p.Args, p.Group, p.MaxSilence = cmd.Path, cmd.Args, relay.group(), time.Hour
-	supervisor.send(p)
-	_, _ = r.Read(make([]byte, 1))
-	supervisor.send(order{Kind: signalJob, Signal: sig})
-	for last = range supervisor.reports {
-		if last.Kind == programEnded {
-			relay.dismiss()
-		}
-	}
-	supervisor.close()
-	return last, stderr.String()
+	p.Path, p.Args, p.Env, p.Group = cmd.Path, cmd.Args, cmd.Environ(), j.relay.cmd.Process.Pid
+	j.supervisor.send(order{Kind: startJob, Plan: &p})
+	return j
 }
 
 // This initializer runs before the relay does, like that of a package that the executable imports.
@@ -250,15 +236,14 @@ var _ = func() bool {
 
 func TestOutputOfAnInitializerIsNoSignal(t *testing.T) {
 	t.Parallel()
-	relay, err := startRelay()
+	relay, err := startHelper(relayName, new(exec.Cmd))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := relay.ready(); err != nil {
-		t.Error(err)
-	}
-	if heard := relay.dismiss(); len(heard) > 0 {
-		t.Errorf("the relay reports %v", heard)
+	defer relay.close()
+	relay.send(order{Kind: readyRelay})
+	if first := <-relay.reports; first.Kind != relayReady {
+		t.Errorf("the relay reports %+v", first)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -17,12 +18,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// plan is kv's first message to the supervisor. The program inherits all else from the supervisor.
+// plan describes a job. The program inherits all else from the supervisor.
 type plan struct {
-	Path string
-	Args []string
-	// Mark is an entry for the program's environment that only this job has; "" without a lock.
-	Mark string
+	Path      string
+	Args, Env []string
+	// With HasInput, the program reads Input from a pipe.
+	HasInput bool
+	Input    []byte
 	// Group is the job's process group. Caller is kv's, or 0 if that is outside of kv's PID namespace.
 	Group, Caller int
 	// Locked: the job runs under a lock. After MaxSilence without an order it gets SIGTERM, and after
@@ -34,28 +36,33 @@ type plan struct {
 	Linger time.Duration
 }
 
-// order is any further message to the supervisor.
+// order is a message to a helper.
 type order struct {
 	Kind   orderKind
 	Signal syscall.Signal
+	Plan   *plan // of startJob
 }
 
 type orderKind uint8
 
 const (
 	heartbeat   orderKind = iota
+	startJob              // only after a job that has not reported programEnded
 	signalJob             // send the signal to the job's group and the program
 	signalStray           // the job's group has got the signal; send it to the program if that has left the group
 	resumeJob             // kv continues after a stop
 	endJob                // end the job
 	abortJob              // end the job, and do not wait for processes that cannot be killed
+	readyRelay            // report the signals that are left, and then relayReady
+	endRelay              // report them, and end without harm to the group
 )
 
-// report is a message from the supervisor.
+// report is a message from a helper.
 type report struct {
 	Kind    reportKind
 	Program int                // of programStarted: its process ID
 	Status  syscall.WaitStatus // of programStopped and jobEnded
+	Signal  syscall.Signal     // of signalHeard
 	// With jobEnded, one of these may take the place of Status.
 	StartError syscall.Errno
 	Failure    string
@@ -64,13 +71,15 @@ type report struct {
 type reportKind uint8
 
 const (
-	jobEnded reportKind = iota // the last report
+	jobEnded reportKind = iota // the last report on a job
 	programStarted
 	programStopped
-	programEnded // other processes of the job may be left
+	programEnded // other processes of the job may be left; not sent if there are certainly none
+	signalHeard  // by the relay
+	relayReady
 )
 
-// link is kv's connection to a supervisor. Each side learns of the other's death by the end of the connection.
+// link is kv's connection to a helper. Each side learns of the other's death by the end of the connection.
 type link struct {
 	cmd     *exec.Cmd
 	socket  *os.File
@@ -80,8 +89,8 @@ type link struct {
 	orders *gob.Encoder // guarded by mu
 }
 
-// startSupervisor starts a supervisor in the place of cmd's program: with its files, environment and directory.
-func startSupervisor(cmd *exec.Cmd) (*link, error) {
+// startHelper starts a helper in the place of cmd's program: with its files, environment and directory.
+func startHelper(name string, cmd *exec.Cmd) (*link, error) {
 	self, err := executable()
 	if err != nil {
 		return nil, err
@@ -94,7 +103,7 @@ func startSupervisor(cmd *exec.Cmd) (*link, error) {
 	inherited := inheritedFiles(3 + len(cmd.ExtraFiles))
 	path, args, extra := cmd.Path, cmd.Args, cmd.ExtraFiles
 	cmd.ExtraFiles = slices.Concat(extra, inherited, []*os.File{theirs})
-	cmd.Path, cmd.Args = self, helperArgs(supervisorName, 2+len(cmd.ExtraFiles))
+	cmd.Path, cmd.Args = self, []string{name, strconv.Itoa(2 + len(cmd.ExtraFiles))}
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, graceTime
 	err = cmd.Start()
 	cmd.Path, cmd.Args, cmd.ExtraFiles = path, args, extra
@@ -104,7 +113,7 @@ func startSupervisor(cmd *exec.Cmd) (*link, error) {
 	if err != nil {
 		ours.Close()
 		if failed := new(fs.PathError); errors.As(err, &failed) && failed.Path == self {
-			err = fmt.Errorf("start the supervisor of the program: %w", failed.Err)
+			err = fmt.Errorf("start %s, a helper of the program: %w", name, failed.Err)
 		}
 		return nil, err
 	}
@@ -119,13 +128,17 @@ func socketPair() (a, b *os.File, err error) {
 	if err != nil {
 		return nil, nil, os.NewSyscallError("socketpair", err)
 	}
-	syscall.CloseOnExec(fds[0])
-	syscall.CloseOnExec(fds[1])
-	return os.NewFile(uintptr(fds[0]), "supervisor"), os.NewFile(uintptr(fds[1]), "kv"), nil
+	return socketFile(fds[0]), socketFile(fds[1]), nil
+}
+
+func socketFile(fd int) *os.File {
+	syscall.CloseOnExec(fd)
+	_ = syscall.SetNonblock(fd, true) // a blocked thread works, too, but keeps the monitor of the Go runtime busy
+	return os.NewFile(uintptr(fd), "socket")
 }
 
 // inheritedFiles returns copies of the descriptors that a child inherits, as after `3>log`, from first up to the first
-// number that is free for the supervisor's socket. Descriptors above that number reach the program by themselves.
+// number that is free for the helper's socket. Descriptors above that number reach the program by themselves.
 func inheritedFiles(first int) (files []*os.File) {
 	for fd := uintptr(first); ; fd++ {
 		flags, err := unix.FcntlInt(fd, unix.F_GETFD, 0)
@@ -156,11 +169,10 @@ func receive[M any](from *gob.Decoder) <-chan M {
 	return messages
 }
 
-// send sends the plan or an order.
-func (l *link) send(message any) {
+func (l *link) send(o order) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_ = l.orders.Encode(message) // the end of the reports tells of a supervisor that is gone
+	_ = l.orders.Encode(o) // the end of the reports tells of a helper that is gone
 }
 
 // beat sends heartbeats until stop is called.
@@ -179,8 +191,9 @@ func (l *link) beat(interval time.Duration) (stop func()) {
 	return func() { close(stopped) }
 }
 
-// close waits for the end of the supervisor, and for the output of the job.
+// close waits for the end of the helper, and for the output of its jobs. It does nothing for a helper that has ended.
 func (l *link) close() {
+	_ = l.cmd.Process.Signal(syscall.SIGCONT) // it may have got SIGSTOP
 	_ = syscall.Shutdown(int(l.socket.Fd()), syscall.SHUT_WR)
 	for range l.reports {
 	}

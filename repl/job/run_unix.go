@@ -3,9 +3,11 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -14,11 +16,26 @@ import (
 	"time"
 )
 
+// Series is jobs that run one after the other, with the same output and PATH. They share their helpers, which take far
+// longer to start than a small program. The input of such a job must not be nil, and is read before the job starts.
+type Series struct {
+	supervisor, relay *link // nil unless they run
+	hasTerminal       bool  // kv had one when they started
+}
+
+// Close ends the helpers, and waits for the output of the jobs.
+func (s *Series) Close() {
+	if s.supervisor != nil {
+		s.supervisor.close()
+		s.relay.close()
+	}
+	*s = Series{}
+}
+
 // job is kv's side of a running job.
 type job struct {
-	supervisor *link
-	relay      *relay
-	mark       string // see plan
+	*Series
+	mark string // an entry of the program's environment that only this job has; "" without a lock
 	// given has the caller's signals, and own the others that the job gets.
 	given <-chan os.Signal
 	own   chan os.Signal
@@ -39,24 +56,24 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	j := &job{given: signals, own: make(chan os.Signal, 8), echoes: make(map[os.Signal]int)}
+	j := &job{Series: terms.Series, given: signals, own: make(chan os.Signal, 8), echoes: make(map[os.Signal]int)}
 	signal.Notify(j.own, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM, syscall.SIGWINCH)
 	defer signal.Stop(j.own)
 	j.releaseStop = catchStop(j.own)
 	defer func() { j.releaseStop() }()
 
-	if j.relay, err = startRelay(); err != nil {
+	p := &plan{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Caller: syscall.Getpgrp()}
+	if j.Series == nil {
+		j.Series = new(Series)
+		defer j.Close()
+	} else {
+		p.Input, err = io.ReadAll(cmd.Stdin)
+		p.HasInput, cmd.Stdin = true, nil
+	}
+	if err := cmp.Or(err, j.startHelpers(cmd)); err != nil {
 		return 0, err
 	}
-	defer j.relay.close()
-	if j.supervisor, err = startSupervisor(cmd); err != nil {
-		return 0, err
-	}
-	defer j.supervisor.close()
-	if err := j.relay.ready(); err != nil {
-		return 0, err
-	}
-	p := plan{Path: cmd.Path, Args: cmd.Args, Group: j.relay.group(), Caller: syscall.Getpgrp()}
+	p.Group = j.relay.cmd.Process.Pid
 	if len(p.Args) == 0 { // as in package exec
 		p.Args = []string{cmd.Path}
 	}
@@ -64,13 +81,32 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	p.MaxSilence, p.SilenceGrace = silenceLimits(terms.LockTTL)
 	if p.Locked {
 		j.mark = "KV_JOB_" + rand.Text() + "=1" // the name is unique, so a job within the job keeps both marks
-		p.Mark = j.mark
+		p.Env = append(p.Env, j.mark)
 	}
-	j.supervisor.send(p)
+	j.supervisor.send(order{Kind: startJob, Plan: p})
 	if p.Locked {
 		defer j.supervisor.beat(p.MaxSilence / beatsPerSilence)()
 	}
 	return j.follow(ctx.Done(), terms.Stop).result(cmd.Path)
+}
+
+// startHelpers starts the helpers, unless those of the previous job still run.
+func (j *job) startHelpers(cmd *exec.Cmd) (err error) {
+	if j.supervisor != nil {
+		return nil
+	}
+	j.hasTerminal = foreground() != noTerminal
+	if j.relay, err = startHelper(relayName, new(exec.Cmd)); err != nil {
+		return err
+	}
+	if j.supervisor, err = startHelper(supervisorName, cmd); err != nil {
+		j.relay.close()
+		return err
+	}
+	if !j.drainRelay(readyRelay) { // from then on, it survives signals
+		return errors.New("the relay of the program has ended at its start")
+	}
+	return nil
 }
 
 // silenceLimits returns how long kv may be silent before its job gets SIGTERM, and the time from then to SIGKILL.
@@ -85,19 +121,19 @@ const beatsPerSilence = 20
 
 // follow serves the job until it has ended, and returns the supervisor's last report.
 func (j *job) follow(canceled, stop <-chan struct{}) report {
-	program := 0
+	program, heard := 0, j.relay.reports
 	for {
 		select {
 		case s := <-j.given:
 			j.forward(s)
 		case s := <-j.own:
 			j.forward(s)
-		case s, open := <-j.relay.heard:
+		case r, open := <-heard:
 			if !open {
-				j.relay.heard = nil
+				heard = nil
 				continue
 			}
-			j.heard(s)
+			j.heard(r.Signal)
 		case <-canceled:
 			canceled = nil
 			j.supervisor.send(order{Kind: endJob})
@@ -115,9 +151,11 @@ func (j *job) follow(canceled, stop <-chan struct{}) report {
 				j.suspend(r.Status.StopSignal())
 			case r.Kind == programEnded:
 				program = 0
-				j.dismissRelay()
+				j.drainRelay(endRelay)
 			default:
-				j.dismissRelay()
+				if !j.drainRelay(readyRelay) { // the job may have left a daemon, which is no part of the next job
+					j.Close()
+				}
 				return r
 			}
 		}
@@ -160,7 +198,7 @@ func (j *job) heard(s syscall.Signal) {
 		return
 	}
 	j.supervisor.send(order{Kind: signalStray, Signal: s})
-	if !j.relay.hasTerminal || s == syscall.SIGTSTP { // kv stops only when the program has stopped
+	if !j.hasTerminal || s == syscall.SIGTSTP { // kv stops only when the program has stopped
 		return
 	}
 	_ = syscall.Kill(0, s)
@@ -176,13 +214,6 @@ func (j *job) heard(s syscall.Signal) {
 			return
 		}
 		j.forward(got)
-	}
-}
-
-// dismissRelay lets the relay end, and handles its last signals, such as the Ctrl-C that has ended the program.
-func (j *job) dismissRelay() {
-	for _, s := range j.relay.dismiss() {
-		j.heard(s)
 	}
 }
 

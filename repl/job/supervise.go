@@ -15,6 +15,8 @@ type Terms struct {
 	// LockTTL is the time to live of the lock under which the job runs, 0 for none. Under a lock, the job consists of
 	// all descendants of the program, and it ends if this process is stopped for so long that the lock may expire.
 	LockTTL time.Duration
+	// Series, unless it is nil, has the helpers of the previous job, and keeps them for the next.
+	Series *Series
 
 	linger time.Duration // how long the job's other processes may go on after the program has exited
 }

@@ -36,27 +36,30 @@ type supervisor struct {
 	ending
 }
 
-// supervisorMain runs the job that kv describes on the socket.
-func supervisorMain(fd int) {
-	syscall.CloseOnExec(fd)
-	socket := os.NewFile(uintptr(fd), "kv")
-	orders := gob.NewDecoder(socket)
-	s := &supervisor{reports: gob.NewEncoder(socket), adopts: adoptOrphans()}
-	children := make(chan os.Signal, 1)
+// supervisorMain runs the jobs that kv describes, one after the other.
+func supervisorMain(orders <-chan order, reports *gob.Encoder) {
+	adopts, children := adoptOrphans(), make(chan os.Signal, 1)
 	signal.Notify(children, syscall.SIGCHLD)
-	if orders.Decode(&s.plan) != nil {
-		return
+	for o := range orders {
+		if o.Kind != startJob { // it was meant for the previous job
+			continue
+		}
+		s := &supervisor{plan: *o.Plan, reports: reports, adopts: adopts}
+		signal.Notify(children, syscall.SIGTTOU) // the program would inherit that it is ignored
+		last := report{StartError: s.start()}
+		signal.Ignore(syscall.SIGTTOU) // see setForeground
+		if last.StartError == 0 {
+			s.report(report{Kind: programStarted, Program: s.program})
+			s.serve(orders, children)
+			last = s.outcome()
+		}
+		s.returnTerminal()
+		s.report(last)
 	}
-	last := report{StartError: s.start()}
-	signal.Ignore(syscall.SIGTTOU) // see setForeground
-	if last.StartError == 0 {
-		s.report(report{Kind: programStarted, Program: s.program})
-		s.serve(receive[order](orders), children)
-		last = s.outcome()
-	}
-	s.returnTerminal()
-	s.report(last)
 }
+
+// leftNothing reports whether it is certain that the program and all its descendants have ended.
+func (s *supervisor) leftNothing() bool { return s.adopts && s.childless }
 
 func (s *supervisor) report(r report) { _ = s.reports.Encode(r) } // the end of the orders tells of a kv that is gone
 
@@ -68,13 +71,21 @@ func (s *supervisor) start() syscall.Errno {
 	}
 	// In a pipeline, or behind & in a script, other processes of kv's group may need the terminal.
 	s.foreground = s.Caller != 0 && foregroundOf(0) == s.Caller && foregroundOf(1) == s.Caller
-	env := os.Environ()
-	if s.Mark != "" {
-		env = append(env, s.Mark)
-	}
 	attr := &syscall.ProcAttr{
-		Env: env, Files: []uintptr{0, 1, 2},
+		Env: s.Env, Files: []uintptr{0, 1, 2},
 		Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: s.Group, Foreground: s.foreground},
+	}
+	if s.HasInput {
+		in, out, err := os.Pipe()
+		if err != nil {
+			return syscall.EMFILE
+		}
+		defer in.Close()
+		attr.Files[0] = in.Fd()
+		go func() {
+			defer out.Close()
+			_, _ = out.Write(s.Input) // the program need not read it
+		}()
 	}
 	var err error
 	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), attr)
@@ -204,6 +215,7 @@ func deliver(target int, sig syscall.Signal) {
 
 // collect takes the status of each child that has ended or stopped.
 func (s *supervisor) collect() {
+	wasRunning := s.program != 0
 	for {
 		var status syscall.WaitStatus
 		child, err := syscall.Wait4(-1, &status, syscall.WNOHANG|syscall.WUNTRACED, nil)
@@ -211,6 +223,9 @@ func (s *supervisor) collect() {
 		case err == syscall.EINTR:
 		case child <= 0:
 			s.childless = err == syscall.ECHILD
+			if wasRunning && s.program == 0 && !s.leftNothing() {
+				s.report(report{Kind: programEnded})
+			}
 			if s.program == 0 && !s.finished() {
 				s.handleLeftovers()
 			}
@@ -222,7 +237,6 @@ func (s *supervisor) collect() {
 			s.program, s.endedProgram = 0, child
 			s.status, s.programEndedAt = status, time.Now()
 			s.returnTerminal()
-			s.report(report{Kind: programEnded})
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (o *output) Program(ctx context.Context, p command.Program) (int, error) {
 		cmd.Stdout, cmd.Stderr = pipe, r.cmd.Stderr
 	}
 	defer waiting.Hold(ctx)()
-	return job.Supervise(ctx, cmd, job.Terms{Stop: p.Stop, LockTTL: p.LockTTL})
+	return job.Supervise(ctx, cmd, job.Terms{Stop: p.Stop, LockTTL: p.LockTTL, Series: p.Series})
 }
 
 // programEnvironment returns the environment of a program: that of this process, then the cluster, the variables of the

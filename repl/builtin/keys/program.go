@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
+	"kv/repl/job"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -21,10 +22,11 @@ import (
 // The exit codes of sh for a program that cannot be executed or found.
 const exitNotExecutable, exitNotFound = 126, 127
 
-// program is the value of -run. At most one of its fields is set.
+// program is the value of -run. At most one of line and args is set.
 type program struct {
-	line string   // for sh
-	args []string // the words after --
+	line   string     // for sh
+	args   []string   // the words after --
+	series job.Series // of runForEach
 }
 
 func programFlag(f *flag.FlagSet, help string) *program {
@@ -112,6 +114,7 @@ func (p *program) run(ctx context.Context, env *command.Env, how command.Program
 // runForEach runs the program for one change after the other, until it fails or ctx ends. It asks for a change only when
 // the program has ended, so those that are still to come wait in the history of the cluster.
 func (p *program) runForEach(ctx context.Context, env *command.Env, events print.Live[event]) error {
+	defer p.series.Close()
 	for e, err := range events {
 		switch {
 		case ctx.Err() != nil: // Ctrl-C is how a watch ends
@@ -141,7 +144,7 @@ func (p *program) runForEach(ctx context.Context, env *command.Env, events print
 // runFor runs the program for one change. It refuses if the program names a variable that cannot be set, because the
 // program would take that variable for empty.
 func (p *program) runFor(ctx context.Context, env *command.Env, e event) (code int, err error) {
-	how := command.Program{In: bytes.NewReader(e.Value)}
+	how := command.Program{In: bytes.NewReader(e.Value), Series: &p.series}
 	for _, v := range e.variables() {
 		switch {
 		case v.value == nil:

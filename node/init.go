@@ -15,6 +15,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/internal/pki"
+	"kv/internal/safefile"
 	"kv/node/auth"
 	"kv/node/members/peers"
 
@@ -44,7 +45,7 @@ func NewSecret(from string, externalCA bool) ([]byte, error) {
 		}
 		return auth.NewSecret(old.CA), nil
 	}
-	data, err := os.ReadFile(filepath.Join(from, auth.CAFile))
+	data, err := safefile.ReadFile(filepath.Join(from, auth.CAFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s has no %s, so it is not the data directory of a member with the cluster's own CA: "+
 			"an open cluster needs no secret, and one with an external CA needs -external-ca instead of -from", from, auth.CAFile)

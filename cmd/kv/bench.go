@@ -43,7 +43,8 @@ func (b *benchFlags) define(f *flag.FlagSet) {
 	f.BoolVar(&b.playground, "playground", false, "start three nodes in this process, and measure them")
 	command.Value(f, &c.Mix, "mix", "`KINDS` of operations with their weights: put, get, cas, txn, delete, list (default put=60,get=30,txn=10)", load.ParseMix)
 	command.Value(f, &c.Clients, "clients", "run `N` clients (default 64)", count)
-	command.Value(f, &b.connections, "connections", "let the clients share `N` connections (default 1)", count)
+	command.Value(f, &b.connections, "connections", "let the clients share `N` connections (default 1)",
+		command.UpTo(1024))
 	command.Value(f, &c.Keys, "keys", "use `N` keys (default 10000)", count)
 	command.Value(f, &c.KeyBytes, "key-bytes", "`SIZE` of each key (default 16)", command.Size)
 	command.Value(f, &c.ValueBytes, "value-bytes", "`SIZE` of each value (default 256)", command.Size)
@@ -138,7 +139,7 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 	if b.unary {
 		options = append(options, client.WithUnaryCalls())
 	}
-	for range max(b.connections, 1) {
+	for range b.connections {
 		c, err := measured.Dial(options...)
 		if err != nil {
 			return load.Report{}, err

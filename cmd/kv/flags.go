@@ -32,13 +32,7 @@ func number(text string) (float64, error) {
 }
 
 // port reads the number of a port.
-func port(text string) (int, error) {
-	n, err := strconv.ParseUint(text, 10, 16)
-	if err != nil || n == 0 {
-		return 0, errors.New("not a port from 1 to 65535")
-	}
-	return int(n), nil
-}
+var port = command.UpTo(math.MaxUint16)
 
 // metricsAddress reads an address to listen on. Without a host it is on loopback.
 func metricsAddress(text string) (string, error) {

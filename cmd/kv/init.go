@@ -13,10 +13,10 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/textfile"
+	"kv/internal/words"
 	"kv/node"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -103,7 +103,7 @@ func (a initAnswer) Plain() string { return a.Text() }
 // initialized logs the user in, and returns the answer of `kv init`.
 func initialized(ctx context.Context, run node.Init, cluster *node.Initialized) initAnswer {
 	a := initAnswer{Cluster: cluster.ClusterName, Address: cluster.Address, Created: cluster.Founded || run.From != nil}
-	a.next = "Open a shell with: kv repl " + print.ShellAddress(cluster.Address)
+	a.next = "Open a shell with: kv repl " + words.ShellWord(cluster.Address)
 	if run.SecretFile == "" {
 		return a
 	}

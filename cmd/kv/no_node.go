@@ -13,7 +13,7 @@ import (
 	"kv/cmd/kv/internal/startadvice"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/dial"
-	"kv/repl/print"
+	"kv/internal/words"
 )
 
 // This file advises a person who uses the shell or a single command while no node runs on this machine.
@@ -27,7 +27,7 @@ func noNodeAdvice(cluster target.Cluster, useOther string) string {
 		return ""
 	}
 	other := startadvice.RunningMember()
-	otherwise := "To use another member, " + fmt.Sprintf(useOther, print.ShellAddress(cmp.Or(other, "HOST:PORT")))
+	otherwise := "To use another member, " + fmt.Sprintf(useOther, words.ShellWord(cmp.Or(other, "HOST:PORT")))
 	if other != "" || hasCluster(cluster) { // -bootstrap could create a second cluster
 		return "No node runs there. To restart a node, repeat its command in the same folder.\n" + otherwise
 	}

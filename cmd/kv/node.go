@@ -461,7 +461,7 @@ func (n *nodeFlags) awaitPeers(ctx context.Context, member *node.Node) {
 		n.greetPeer(member)
 	} else {
 		const text = "%s joins the cluster of its peers. If there is none yet, start them all, and run: kv init %s%s\n"
-		fmt.Fprintf(n.out, text, member.Name(), print.ShellAddress(member.KVAddress()), secret)
+		fmt.Fprintf(n.out, text, member.Name(), words.ShellWord(member.KVAddress()), secret)
 	}
 	go func() {
 		if member.AwaitVoter(ctx) == nil {
@@ -518,5 +518,5 @@ func (n *nodeFlags) announce(member *node.Node) {
 	}
 	n.cfg.Logger.Info("ready", "node", member.Name(), "cluster", name, "cluster-id", id, "clients", member.KVAddress(), "raft", member.RaftAddress())
 	fmt.Fprintf(n.out, "%s is a member of cluster %s. Open a shell with: kv repl %s\n",
-		member.Name(), print.Visible(name), print.ShellAddress(member.KVAddress()))
+		member.Name(), print.Visible(name), words.ShellWord(member.KVAddress()))
 }

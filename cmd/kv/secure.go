@@ -15,7 +15,6 @@ import (
 	"kv/internal/words"
 	"kv/node"
 	"kv/repl/command"
-	"kv/repl/print"
 )
 
 func securityFlags(f *flag.FlagSet, c *node.Config) {
@@ -75,7 +74,7 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 	if err := n.logIn(ctx, c, addresses); err != nil {
 		return err
 	}
-	access := "-addr " + print.ShellAddress(addresses[0])
+	access := "-addr " + words.ShellWord(addresses[0])
 	if n.login == nil {
 		access += " -credentials " + words.ShellWord(member.CredentialsFile())
 		fmt.Fprintln(n.out, "To act as an admin, pass "+access)

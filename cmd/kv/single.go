@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
+	"kv/internal/words"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -118,5 +119,5 @@ func (a *singleAddress) advice(err error) string {
 		more = " A node that was started with -host HOST needs -addr HOST:8080."
 	}
 	return fmt.Sprintf("If only this member is down, ask another member: -addr %s. "+
-		"With KV_ADDR=%s,%[1]s, kv tries both.", other, print.ShellAddress(address)) + more
+		"With KV_ADDR=%s,%[1]s, kv tries both.", other, words.ShellWord(address)) + more
 }

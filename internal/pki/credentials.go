@@ -35,7 +35,7 @@ const addressesPrefix = "# addresses: "
 
 // ReadCredentials reads a credentials file.
 func ReadCredentials(file string) (*Credentials, error) {
-	data, err := readFileOrPipe(file)
+	data, err := textfile.ReadBytes(file)
 	if err != nil {
 		return nil, fmt.Errorf("read credentials: %w", err)
 	}
@@ -44,13 +44,6 @@ func ReadCredentials(file string) (*Credentials, error) {
 		return nil, fmt.Errorf("read credentials: %s: %w", file, err)
 	}
 	return c, nil
-}
-
-func readFileOrPipe(file string) ([]byte, error) {
-	if pipe := textfile.PipeAt(file); pipe != nil {
-		return pipe.Contents()
-	}
-	return safefile.ReadFile(file)
 }
 
 // ParseCredentials reads the contents of a credentials file. It does not verify the certificate.

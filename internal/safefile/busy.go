@@ -1,6 +1,8 @@
 package safefile
 
 import (
+	"fmt"
+	"io"
 	"os"
 	"time"
 )
@@ -26,12 +28,29 @@ func retry(call func() error, isBusy func(error) bool) error {
 	return err
 }
 
-// ReadFile is os.ReadFile for a file that WriteFile may replace at the same time. Windows refuses to open a file while
+// maxFileBytes is the largest value of any cluster, and far more than a bundle of all public CAs has.
+const maxFileBytes = 16 << 20
+
+// ReadAll reads a file, a pipe or a device to its end. It refuses one with more than 16 MiB, which may have no end.
+func ReadAll(r io.Reader, name string) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(r, maxFileBytes+1))
+	if len(data) > maxFileBytes {
+		return nil, fmt.Errorf("%s is larger than the limit of %d MiB", name, maxFileBytes>>20)
+	}
+	return data, err
+}
+
+// ReadFile is ReadAll for a file that WriteFile may replace at the same time. Windows refuses to open a file while
 // it is being renamed, so ReadFile waits for that as Retry does.
 func ReadFile(name string) (data []byte, err error) {
+	var f *os.File
 	err = Retry(func() error {
-		data, err = os.ReadFile(name)
+		f, err = os.Open(name)
 		return err
 	})
-	return data, err
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return ReadAll(f, name)
 }

@@ -3,10 +3,11 @@ package textfile
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"kv/internal/safefile"
 )
 
 // held has a heldFile for the heldName of each pipe that HoldPipes has read. Like the pipes, it belongs to the process.
@@ -80,18 +81,19 @@ func repeatsPipe(names []string) bool {
 	return false
 }
 
-// readBytes is os.ReadFile, except for the pipes of HoldPipes.
-func readBytes(name string) ([]byte, error) {
+// ReadBytes is safefile.ReadFile, but it returns the Contents of a pipe.
+func ReadBytes(name string) ([]byte, error) {
 	file, _ := findHeld(name)
-	if file.pipe == nil {
-		return os.ReadFile(name)
+	pipe := PipeAt(name)
+	if pipe == nil {
+		return safefile.ReadFile(name)
 	}
 	if file.inTurn {
-		if err := file.pipe.await(file.command); err != nil {
+		if err := pipe.await(file.command); err != nil {
 			return nil, err
 		}
 	}
-	return file.pipe.Contents()
+	return pipe.Contents()
 }
 
 // CheckInput returns an error if a file cannot give a value or a script, because it is standard input or an unnamed

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,10 +12,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-)
 
-// maxPipeBytes is far more than a bundle of all public CAs has. It bounds the read of an endless pipe.
-const maxPipeBytes = 16 << 20
+	"kv/internal/safefile"
+)
 
 // Reread gives a writer openPatience to open the pipe, and writePatience to fill it: it may be asking for a password.
 const openPatience, writePatience = 500 * time.Millisecond, 30 * time.Second
@@ -156,7 +154,7 @@ func (p *Pipe) finish(data []byte, err error) {
 
 func (p *Pipe) read(ctx context.Context, r *pipeRead) ([]byte, error) {
 	if isStdin(p.path) && !p.isTerminal { // to open it again would fail under sudo -u: the pipe is another user's
-		return io.ReadAll(io.LimitReader(os.Stdin, maxPipeBytes))
+		return safefile.ReadAll(os.Stdin, p.path)
 	}
 	f, err := os.Open(p.path)
 	if err != nil {
@@ -167,7 +165,7 @@ func (p *Pipe) read(ctx context.Context, r *pipeRead) ([]byte, error) {
 		defer context.AfterFunc(ctx, func() { f.Close() })()
 	}
 	r.hasWriter.Store(true)
-	return io.ReadAll(io.LimitReader(f, maxPipeBytes))
+	return safefile.ReadAll(f, p.path)
 }
 
 // isStdin reports whether a path is a usual name of standard input or, on Linux, another way to the same pipe.

@@ -12,6 +12,8 @@ package textfile
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -33,9 +35,9 @@ func NewReaderIn(r io.Reader, named encoding.Encoding) io.Reader {
 // Decode returns the text of a whole file. Errors: ErrNotText.
 func Decode(data []byte) ([]byte, error) { return io.ReadAll(NewReader(bytes.NewReader(data))) }
 
-// ReadFile returns the text of the file with a name. Errors: ErrNotText and those of os.ReadFile.
+// ReadFile returns the text of the file with a name. Errors: ErrNotText and those of safefile.ReadFile.
 func ReadFile(name string) ([]byte, error) {
-	data, err := readBytes(name)
+	data, err := ReadBytes(name)
 	if err != nil {
 		return nil, err
 	}
@@ -43,4 +45,26 @@ func ReadFile(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil
+}
+
+// Interruptible is a Reader that does not wait after its Context has ended. The read goes on, so its buffer is lost.
+type Interruptible struct {
+	context.Context
+	io.Reader
+}
+
+// Read implements io.Reader.
+func (i Interruptible) Read(b []byte) (int, error) {
+	n, ended := 0, make(chan error, 1)
+	go func() {
+		var err error
+		n, err = i.Reader.Read(b)
+		ended <- err
+	}()
+	select {
+	case err := <-ended:
+		return n, err
+	case <-i.Done():
+		return 0, errors.New("interrupted")
+	}
 }

@@ -12,6 +12,7 @@ func Shown(text string) int {
 	for at < len(text) {
 		r, size := utf8.DecodeRuneInString(text[at:])
 		switch {
+		case r >= ' ' && r <= '~': // the usual case is quick
 		case r == '🏴':
 			size += len(countryOfFlag.FindString(text[at+size:]))
 		case r == '\u200c', r == '\u200d':

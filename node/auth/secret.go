@@ -11,8 +11,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -33,8 +31,6 @@ const (
 	// off is invalid.
 	prefix      = "kvs1."
 	secretBytes = 32
-	// maxFileBytes is far more than a file has, also in UTF-16.
-	maxFileBytes = 64 << 10
 	// protocol among those that a client offers (ALPN) asks the server to prove the secret. It is never negotiated.
 	protocol = "kv-secret"
 )
@@ -57,7 +53,7 @@ func NewSecret(ca []byte) []byte {
 
 // ReadSecret reads a file.
 func ReadSecret(file string) (*Secret, error) {
-	data, err := readFileOrPipe(file)
+	data, err := textfile.ReadBytes(file)
 	if err != nil && strings.Contains(file, prefix) { // the error would put the secret into a log
 		return nil, errors.New("read the secret: give the path of its file, not its contents")
 	} else if err != nil {
@@ -68,18 +64,6 @@ func ReadSecret(file string) (*Secret, error) {
 		return nil, fmt.Errorf("%s is not a whole file from `kv secret`: %w", file, err)
 	}
 	return s, nil
-}
-
-func readFileOrPipe(file string) ([]byte, error) {
-	if pipe := textfile.PipeAt(file); pipe != nil {
-		return pipe.Contents()
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, maxFileBytes))
 }
 
 // ParseSecret reads the contents of a file. Its errors never quote them.

@@ -50,16 +50,6 @@ func (h *Host) OpenFolder(name string) (*os.Root, error) {
 	return root, plain(err)
 }
 
-// ReadFile reads a whole file.
-func (h *Host) ReadFile(name string) ([]byte, error) {
-	f, err := h.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(f)
-}
-
 // WriteFile writes all of a file or nothing, as safefile.WriteFile does: a new file has mode 0600, and an existing one
 // keeps its owner and permissions. An existing file is an fs.ErrExist unless replace is set. A pipe or a device such
 // as a terminal holds no data that could be lost, so it needs no replace.

@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"math/bits"
 	"slices"
 	"strconv"
@@ -68,6 +69,28 @@ func Uint[N ~uint64](text string) (N, error) {
 		return 0, errors.New("not a whole number")
 	}
 	return N(n), nil
+}
+
+// UpTo returns a function that parses a whole number from 1 to most.
+func UpTo(most int) func(text string) (int, error) {
+	return func(text string) (int, error) {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 || n > most {
+			return 0, fmt.Errorf("not a whole number from 1 to %d", most)
+		}
+		return n, nil
+	}
+}
+
+// Nonzero returns a function that parses as parse does, but rejects 0.
+func Nonzero[V comparable](parse func(string) (V, error)) func(string) (V, error) {
+	return func(text string) (V, error) {
+		v, err := parse(text)
+		if err == nil && v == *new(V) {
+			err = errors.New("must not be 0")
+		}
+		return v, err
+	}
 }
 
 // Duration parses a time span such as 30s or 1.5h that is not negative.

@@ -55,7 +55,9 @@ func (s *student) asks(line string) string {
 	if err != nil {
 		s.t.Fatalf("%s: %v", line, err)
 	}
-	text, _ := print.Render(answer, print.Plain)
+	var printed strings.Builder
+	_ = (&print.Printer{Out: &printed, Format: print.Plain}).Value(answer, 0)
+	text := strings.TrimSuffix(printed.String(), "\n")
 	return text
 }
 

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// maxKeys bounds the memory for the keys.
-	maxKeys = 100_000_000
+	// These bound the memory. A member serves maxClients requests at once by default, and no key or value has more than
+	// maxBytes. maxTotalBytes is for all keys, and for the keys or the values that are sent at once.
+	maxKeys, maxClients, maxBytes, maxTotalBytes = 10_000_000, 16_384, 16 << 20, 256 << 20
 	// With maxSkew nearly all operations choose the same key. With an infinite skew rand.Zipf never returns.
 	maxSkew = 100
 	// scatter is a prime above maxKeys. The ranks of Zipf's law multiplied by it are keys all

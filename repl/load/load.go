@@ -80,22 +80,24 @@ func (c *Config) check() error {
 	switch {
 	case len(c.KV)+len(c.Targets) == 0:
 		return invalid("no connections")
-	case c.Clients < 1:
-		return invalid("%d clients", c.Clients)
+	case c.Clients < 1 || c.Clients > maxClients:
+		return invalid("%d clients; give 1 to %d", c.Clients, maxClients)
 	case c.Mix.total() == 0:
 		return invalid("the mix is empty")
 	case c.Keys < 1 || c.Keys > maxKeys:
 		return invalid("%d keys; give 1 to %d", c.Keys, maxKeys)
 	case c.KeyBytes != 0 && c.KeyBytes < c.minKeyBytes():
 		return invalid("%d keys need at least %d bytes each, not %d", c.Keys, c.minKeyBytes(), c.KeyBytes)
-	case c.ValueBytes < 0:
-		return invalid("values of %d bytes", c.ValueBytes)
+	case max(c.KeyBytes, c.minKeyBytes()) > min(maxBytes, maxTotalBytes/max(c.Keys, c.Clients)):
+		return invalid("keys of that size; give at most 16 MiB for one, and 256 MiB for all keys or clients")
+	case c.ValueBytes < 0 || c.ValueBytes > min(maxBytes, maxTotalBytes/c.Clients):
+		return invalid("values of %d bytes; give at most 16 MiB for one, and 256 MiB for all clients", c.ValueBytes)
 	case c.Skew != 0 && !(c.Skew > 1 && c.Skew <= maxSkew):
 		return invalid("a skew of %v; give more than 1, and at most %d", c.Skew, maxSkew)
 	case !(c.Rate >= 0 && c.Rate <= maxRate):
 		return invalid("%v operations a second; give at most %d", c.Rate, maxRate)
-	case c.Backlog < 0:
-		return invalid("a backlog of %d", c.Backlog)
+	case c.Backlog < 0 || c.Backlog > maxRate:
+		return invalid("a backlog of %d; give at most %d", c.Backlog, maxRate)
 	case c.Warmup < 0 || c.Duration < 0:
 		return invalid("a warm-up of %s and a duration of %s", c.Warmup, c.Duration)
 	}
@@ -248,20 +250,14 @@ func (l *Load) run() {
 		all.Go(func() { l.client(client) })
 	}
 	measured := wait.Sleep(l.ctx, l.begin)
-	if measured {
-		call(l.cfg.AtStart)
+	if measured && l.cfg.AtStart != nil {
+		l.cfg.AtStart()
 	}
 	wait.Sleep(l.ctx, l.end-time.Since(l.start))
 	l.ended = min(time.Since(l.start), l.end)
 	all.Wait()
-	if measured {
-		call(l.cfg.AtEnd)
-	}
-}
-
-func call(f func()) {
-	if f != nil {
-		f()
+	if measured && l.cfg.AtEnd != nil {
+		l.cfg.AtEnd()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"unicode"
 	"unicode/utf8"
 
 	"kv/internal/words"
@@ -48,6 +49,7 @@ func (p *Printer) csv(v any, e encoder) error {
 // NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
 func (e encoder) cells(row []field) (names, cells []string, err error) {
 	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(cmp.Or(a.rank, math.MaxInt), cmp.Or(b.rank, math.MaxInt)) })
+	names, cells = make([]string, 0, 2*len(row)), make([]string, 0, 2*len(row))
 	for _, f := range row {
 		data, isBytes := f.bytes()
 		switch {
@@ -100,7 +102,9 @@ var (
 
 // inert puts an apostrophe before a cell that a spreadsheet would run as a formula.
 func inert(cell string) string {
-	if formula.MatchString(cell) && !negative.MatchString(cell) {
+	first, _ := utf8.DecodeRuneInString(cell)
+	isWord := cell == "" || unicode.IsLetter(first) || unicode.IsDigit(first) // which is quicker to see
+	if !isWord && formula.MatchString(cell) && !negative.MatchString(cell) {
 		return "'" + cell
 	}
 	return cell

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -44,7 +45,7 @@ func (p *Printer) jsonLines(v any, e encoder) error {
 }
 
 func (p *Printer) object(v any, e encoder, end string) error {
-	text, err := e.append(nil, v)
+	text, err := e.append(make([]byte, 0, 256), v)
 	if err != nil {
 		return err
 	}
@@ -79,6 +80,9 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 	case uint64:
 		return strconv.AppendUint(b, v, 10), nil
 	case Bytes:
+		if !slices.ContainsFunc(v, mayNeedEscape) {
+			return append(append(append(b, '"'), v...), '"'), nil
+		}
 		text, err := v.MarshalJSON()
 		return append(b, text...), err
 	}
@@ -95,6 +99,8 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 	return append(b, text...), err
 }
 
+func mayNeedEscape(c byte) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }
+
 func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
 	b = append(b, '{')
 	separator := ""
@@ -102,7 +108,7 @@ func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
 		if f.absent && !f.null {
 			continue
 		}
-		b = append(strconv.AppendQuote(append(b, separator...), f.name), ':')
+		b = append(b, separator+`"`+f.name+`":`...) // the name is from a tag
 		separator = ","
 		if f.absent {
 			b = append(b, "null"...)

@@ -29,6 +29,8 @@
 package print
 
 import (
+	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"iter"
@@ -39,6 +41,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/internal/words"
+	"kv/repl/syntax"
 )
 
 // Format is a way to print answers.
@@ -69,6 +72,11 @@ type Texter interface{ Text() string }
 // Plainer is an answer that means something else to a script than its fields, such as the value
 // of a key. `expect` and `set` see it, too.
 type Plainer interface{ Plain() string }
+
+// Liner is an answer that a script sees as keys and values. quote writes one of them as the format demands.
+type Liner interface {
+	Line(quote func(string) string) string
+}
 
 // rawer is a Plainer whose text differs in the format Unquoted. Raw includes the last newline, if there is one.
 type rawer interface{ Raw() Raw }
@@ -158,7 +166,7 @@ func (p *Printer) Width() int {
 // Value prints an answer. took is the time that its command took, 0 if that is not known; it follows
 // a sentence for a person. A nil answer prints nothing. Neither does the answer of a backup or an export whose data
 // has gone into the printer's own pipe.
-func (p *Printer) Value(v any, took time.Duration) error {
+func (p *Printer) Value(v any, took time.Duration) (err error) {
 	if p.wouldFollowData(v) {
 		return nil
 	}
@@ -174,6 +182,13 @@ func (p *Printer) Value(v any, took time.Duration) error {
 		return p.frames(v)
 	case Raw: // in any format
 		return p.raw(v)
+	}
+	// A list of mixed answers is the course of a command, which may print between them.
+	if !p.Terminal && IsList(v) && !IsEndless(v) && elementOf(reflect.ValueOf(v)).Kind() != reflect.Interface {
+		out := &batch{out: bufio.NewWriterSize(p.Out, batchBytes)}
+		defer func() { err = cmp.Or(out.flush(), err) }()
+		p = new(*p)
+		p.Out = out
 	}
 	switch e := (encoder{took}); {
 	case p.Format == JSON:
@@ -268,21 +283,16 @@ func IsEndless(v any) bool {
 	return live || frames
 }
 
-// Render returns an answer in a format, without the newline at its end. The error is that of a sequence.
-func Render(v any, format Format) (string, error) {
-	if raw, ok := v.(Raw); ok {
-		return string(raw), nil
-	}
-	var b strings.Builder
-	err := (&Printer{Out: &b, Format: format}).Value(v, 0)
-	return strings.TrimSuffix(b.String(), "\n"), err
-}
-
 // plainText returns one thing as a script sees it, with keys and values unquoted or not.
 func plainText(v any, unquoted bool) string {
 	switch v := v.(type) {
 	case Plainer:
 		return v.Plain()
+	case Liner:
+		if unquoted {
+			return v.Line(func(text string) string { return text })
+		}
+		return v.Line(syntax.Quote)
 	case Drawer:
 		return Uncolored(strings.TrimSuffix(v.Draw(0), "\n"))
 	case string:

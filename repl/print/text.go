@@ -4,8 +4,6 @@ import (
 	"strings"
 
 	"github.com/mattn/go-runewidth"
-
-	"kv/internal/words"
 )
 
 // Width returns the number of columns that a text takes on a terminal.
@@ -156,7 +154,3 @@ func (p Paragraphs) Draw(width int) string {
 	}
 	return Prose(strings.Join(lines, "\n")).Draw(width)
 }
-
-// ShellAddress returns HOST:PORT for a command line. The brackets of an IPv6 address are a pattern in a Unix shell, and zsh
-// refuses one that matches no file.
-func ShellAddress(address string) string { return words.ShellWord(address) }

@@ -126,7 +126,7 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 	if err != nil {
 		return nil, err
 	}
-	value, err := print.Render(answer, print.Plain)
+	value, err := new(call).render(answer)
 	if err != nil {
 		return nil, err
 	}

@@ -113,6 +113,9 @@ func (s *Session) canRunInBackground(c *call) bool {
 func (s *Session) execute(
 	env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
 ) (*call, error) {
+	if err := s.checkLimits(st); err != nil {
+		return new(call), err
+	}
 	st = s.keepBackslashes(st)
 	parse := s.parse
 	if from != nil && s.collects(st) {

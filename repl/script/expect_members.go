@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -73,7 +72,7 @@ func (s *Session) plain(ctx context.Context, text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return print.Render(answer, print.Plain)
+	return new(call).render(answer)
 }
 
 // subject returns the text that `expect $a > $b` compares: a variable or a quoted word in the place of the command.

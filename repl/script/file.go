@@ -21,9 +21,6 @@ import (
 	"kv/repl/syntax"
 )
 
-// longest is the longest line of a script. Quotes may take four bytes for one of a value.
-const longest = 8 << 20
-
 // script is a script that runs; nil is the prompt.
 type script struct {
 	name  string       // "" for standard input
@@ -71,10 +68,10 @@ func (s *Session) Play(ctx context.Context, r io.Reader, name string, args []str
 // play also reports whether the session shall end.
 func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int, exit bool) {
 	s = s.inner(of)
-	lines := bufio.NewScanner(textfile.NewReader(r))
-	lines.Buffer(nil, longest)
+	lines := bufio.NewScanner(textfile.Interruptible{Context: ctx, Reader: textfile.NewReader(r)})
+	lines.Buffer(nil, syntax.MaxBytes)
 	var lexer syntax.Lexer
-	for number := 1; lexer.Err() == nil && scan(ctx, lines) && lines.Err() == nil; number++ {
+	for number := 1; lexer.Err() == nil && ctx.Err() == nil && lines.Scan() && lines.Err() == nil; number++ {
 		line := lines.Text()
 		of.line.Store(int64(number))
 		if hidesLine(line) && !lexer.Open() {
@@ -110,18 +107,6 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 func hidesLine(line string) bool {
 	before, _, found := strings.Cut(strings.TrimSpace(line), "\r")
 	return found && (strings.HasPrefix(before, "#") || !strings.ContainsAny(before, `'"`))
-}
-
-// scan reads the next line. It does not wait for one after ctx has ended.
-func scan(ctx context.Context, lines *bufio.Scanner) bool {
-	scanned := make(chan bool, 1)
-	go func() { scanned <- lines.Scan() }()
-	select {
-	case more := <-scanned:
-		return more
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // echo shows a line of a script before it runs: comments as prose, commands as if typed.

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,10 +16,11 @@ import (
 // This file collects a transaction that is written line by line. `txn` alone opens it, and `commit` runs `txn BLOCK` with
 // the lines. In between, `show`, `drop N`, `edit N LINE` and `abort` work on them.
 
-// block is a transaction that is being written. It is replaced, never changed.
+// block is a transaction that is being written. It is replaced, never changed; its successor appends to lines.
 type block struct {
 	command string // the word that has opened it
 	lines   []string
+	size    int // of all lines that were added
 	// spoiled: a command of a script has failed since `txn`, so a line may be missing.
 	spoiled bool
 }
@@ -122,12 +124,13 @@ func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer
 			return nil, nil, err
 		}
 	}
-	b.lines = slices.Clone(b.lines)
 	number, _ := command.Uint[uint64](command.First(words[1:]))
 	exists := number > 0 && number <= uint64(len(b.lines))
 	switch name := words[0]; {
 	case roleOf(s.table, name) == command.JoinsTransaction:
-		b.lines, err = append(b.lines, lineOf(words, written)), s.checkLine(written)
+		line := lineOf(words, written)
+		b.lines, b.size = append(b.lines, line), b.size+len(line)
+		err = cmp.Or(checkBlock(len(b.lines), b.size), s.checkLine(written))
 	case name == "abort":
 		return nil, nil, nil
 	case name == "show":
@@ -137,8 +140,9 @@ func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer
 		}
 		answer = numbered
 	case name == "drop" && exists && len(words) == 2:
-		b.lines = slices.Delete(b.lines, int(number-1), int(number))
+		b.lines = slices.Delete(slices.Clone(b.lines), int(number-1), int(number))
 	case name == "edit" && exists && len(words) > 2:
+		b.lines = slices.Clone(b.lines)
 		b.lines[number-1], err = lineOf(words[2:], written[2:]), s.checkLine(written[2:])
 	case name == "drop" || name == "edit":
 		err = command.Misuse("write `drop N` or `edit N LINE`, with a number that `show` prints")
@@ -170,7 +174,7 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 // spoilBlock keeps a script from committing the open transaction after an error.
 func (s *Session) spoilBlock(err error) {
 	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Interactive() || s.script != nil) {
-		s.block.Store(&block{b.command, b.lines, true})
+		s.block.Store(&block{b.command, b.lines, b.size, true})
 	}
 }
 

@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// The limits of a statement. Quotes may take four bytes for one of a value.
+const MaxBytes, maxWords = 8 << 20, 100_000
+
 // Lexer is Parse for a text that comes in pieces. Its zero value begins at line 1.
 type Lexer struct {
 	text  []byte // what follows the last statement
@@ -37,6 +40,10 @@ func (l *Lexer) Feed(piece string) []Statement {
 		l.at += n
 		if l.quote == 0 && (c == '\n' || c == ';') {
 			done = l.endStatement(done)
+		}
+		if l.at > MaxBytes || len(l.words)+len(done) > maxWords {
+			l.fail(0, "this line has more than 8 MiB or 100,000 words; is a quote not closed?")
+			return nil
 		}
 	}
 	return done

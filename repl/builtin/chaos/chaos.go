@@ -49,7 +49,7 @@ var chaosCommand = &command.Command{
 		r.load.rate = 200
 		command.Value(f, &r.seed, "seed", "repeat the faults of the run with seed `N`", command.Uint)
 		command.Value(f, &r.kinds, "faults", "inject only the faults in `LIST`, such as kill,cut", parseKinds)
-		command.Value(f, &r.load.rate, "rate", "run `RATE` operations per second (default 200)", upTo(maxRate))
+		command.Value(f, &r.load.rate, "rate", "run `RATE` operations per second (default 200)", command.UpTo(maxRate))
 		command.Value(f, &r.length, "for", "inject faults for `TIME` (default 1m)", command.Duration)
 		r.network.define(f)
 		page := pageFlag(f)

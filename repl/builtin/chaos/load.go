@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -44,7 +43,7 @@ var loadCommand = &command.Command{
 				return currentLoad(env).stop()
 			default:
 				var err error
-				if flags.rate, err = upTo(maxRate)(rate); err != nil {
+				if flags.rate, err = command.UpTo(maxRate)(rate); err != nil {
 					return nil, command.Misuse("invalid RATE %q: %v", rate, err)
 				}
 				return command.Of[background](env.State).start(ctx, env, flags)
@@ -72,21 +71,11 @@ type loadFlags struct {
 
 func defineLoad(f *flag.FlagSet, clients int) *loadFlags {
 	l := &loadFlags{clients: clients, keys: 5, mix: load.Mix{load.Put: 60, load.Get: 30, load.CAS: 10}}
-	command.Value(f, &l.clients, "clients", fmt.Sprintf("run `N` clients (default %d)", clients), upTo(maxClients))
-	command.Value(f, &l.keys, "keys", "use `N` keys (default 5)", upTo(maxKeys))
+	command.Value(f, &l.clients, "clients", fmt.Sprintf("run `N` clients (default %d)", clients),
+		command.UpTo(maxClients))
+	command.Value(f, &l.keys, "keys", "use `N` keys (default 5)", command.UpTo(maxKeys))
 	command.Value(f, &l.mix, "mix", "`MIX` of operations, such as put=60,get=30,cas=10,txn=5", load.ParseMix)
 	return l
-}
-
-// upTo returns a function that parses a whole number from 1 to most.
-func upTo(most int) func(text string) (int, error) {
-	return func(text string) (int, error) {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > most {
-			return 0, fmt.Errorf("not a whole number from 1 to %d", most)
-		}
-		return n, nil
-	}
 }
 
 // clients are a load with its connections.

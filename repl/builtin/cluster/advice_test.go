@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/node"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
@@ -299,7 +300,7 @@ func TestOtherClusterAtMembersAddress(t *testing.T) {
 func TestListIsNoMajority(t *testing.T) {
 	openAndSecured(t, func(s *site) {
 		s.create(addresses(1))
-		advice := "-peers " + print.ShellAddress(strings.Join(three, ","))
+		advice := "-peers " + words.ShellWord(strings.Join(three, ","))
 		s.expect(s.shell(addresses(1)), "health", print.ExitOK, "lists 1 of 3 voters", advice)
 		for i := 1; i <= 3; i++ {
 			s.stop(i)

@@ -187,7 +187,7 @@ func (v view) judgeList() []finding {
 			detail := fmt.Sprintf("-peers of %s lists %d of %s, which is not a majority",
 				check.Member, listed, words.Count(len(voters), "voter"))
 			return []finding{{warning, "peers", detail, "Restart the nodes one at a time with -peers " +
-				print.ShellAddress(strings.Join(addresses, ",")) + ". Until then, do not run `kv init`: " +
+				words.ShellWord(strings.Join(addresses, ",")) + ". Until then, do not run `kv init`: " +
 				"if the listed nodes have lost their data, it may create a second cluster."}}
 		}
 	}

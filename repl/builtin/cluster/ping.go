@@ -25,7 +25,7 @@ var ping = &command.Command{
 	MoreExamples: []string{"ping -write"},
 	New: func(f *flag.FlagSet) command.Run {
 		n := uint64(3)
-		command.Value(f, &n, "n", "send `N` requests to each member (default 3)", positive)
+		command.Value(f, &n, "n", "send `N` requests to each member (default 3)", command.Nonzero(command.Uint[uint64]))
 		f.Bool("all", false, command.Hidden) // for @all, which is the default
 		write := f.Bool("write", false, "commit an entry that changes nothing, through the member")
 		return func(ctx context.Context, env *command.Env, members []string) (any, error) {
@@ -52,15 +52,6 @@ var ping = &command.Command{
 			return all, failed
 		}
 	},
-}
-
-// positive parses a whole number other than 0.
-func positive(text string) (uint64, error) {
-	n, err := command.Uint[uint64](text)
-	if err == nil && n == 0 {
-		err = errors.New("must not be 0")
-	}
-	return n, err
 }
 
 // roundTrips are the requests to one member. The times are nil if it answered none.

@@ -44,7 +44,9 @@ func TestSideBySide(t *testing.T) {
 		{older, print.Table, "currentTerm      3\ncommitIndex      7\nlastApplied      6\n", "votedFor"},
 		{older, print.JSON, `"txns":0}`, "voted_for"},
 	} {
-		got, err := print.Render(detailsOf(c.status), c.format)
+		var printed strings.Builder
+		err := (&print.Printer{Out: &printed, Format: c.format}).Value(detailsOf(c.status), 0)
+		got := strings.TrimSuffix(printed.String(), "\n")
 		if err != nil || !strings.Contains(got, c.has) || strings.Contains(got, c.lacks) {
 			t.Errorf("%s as %s: %v; want %q and no %q in\n%s", c.status.Self.Name, c.format, err, c.has, c.lacks, got)
 		}

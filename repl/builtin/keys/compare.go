@@ -33,8 +33,9 @@ var compareCommand = &command.Command{
 		var c comparison
 		var since time.Duration
 		f.BoolVar(&c.prefix, "prefix", false, "compare all keys that begin with FROM and TO")
-		command.Value(f, &c.then, "rev", "show the changes after revision `REV`", nonzero(command.Uint[uint64]))
-		command.Value(f, &since, "since", "show the changes of the last `TIME`, at the prompt", nonzero(command.Seconds))
+		command.Value(f, &c.then, "rev", "show the changes after revision `REV`", command.Nonzero(command.Uint[uint64]))
+		command.Value(f, &since, "since", "show the changes of the last `TIME`, at the prompt",
+			command.Nonzero(command.Seconds))
 		limit := limitFlag(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			switch {

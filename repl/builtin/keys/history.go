@@ -9,7 +9,6 @@ import (
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
-	"kv/repl/syntax"
 )
 
 // change is what one revision did to a key.
@@ -34,17 +33,12 @@ func changeOf(c client.Change) change {
 	return result
 }
 
-// Plain implements print.Plainer.
-func (c change) Plain() string { return c.line(syntax.Quote) }
-
-// Raw is the answer in the format print.Unquoted.
-func (c change) Raw() print.Raw { return print.Raw(c.line(unquoted) + "\n") }
-
-func (c change) line(quote func(string) string) string {
+// Line implements print.Liner.
+func (c change) Line(quote func(string) string) string {
 	if c.Key == nil { // progress
 		return fmt.Sprintf("%s\t%d", c.Type.Word, c.Revision)
 	}
-	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.line(quote))
+	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.Line(quote))
 }
 
 var history = &command.Command{

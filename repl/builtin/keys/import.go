@@ -40,7 +40,8 @@ var importCommand = &command.Command{
 		var file importFile
 		command.OneOf(f, &file.Format, "format", keyfile.ReadFormats, "read `FORMAT`: %s")
 		command.Value(f, &file.KeyField, "key-field", "store each row or object as JSON, under the value of its field `NAME`", parseField)
-		command.Value(f, &file.Document, "document", "read document `N` of several in YAML; the first is 1", parseDocument)
+		command.Value(f, &file.Document, "document", "read document `N` of several in YAML; the first is 1",
+			command.Nonzero(command.Uint[uint64]))
 		command.Value(f, &file.Encoding, "encoding", "`NAME` of an encoding other than UTF-8, such as windows-1252",
 			keyfile.ParseEncoding)
 		f.BoolVar(&file.DropLease, "drop-lease", false, "store keys for ever that have a lease or a TTL in the file")
@@ -85,14 +86,6 @@ func parseField(name string) (string, error) {
 		return "", errors.New("not the name of a field or column")
 	}
 	return name, nil
-}
-
-func parseDocument(text string) (uint64, error) {
-	n, err := command.Uint[uint64](text)
-	if err == nil && n == 0 {
-		err = errors.New("the first document is 1")
-	}
-	return n, err
 }
 
 // importFile is a file or a folder to import.

@@ -83,21 +83,13 @@ func (p *pair) facts() string {
 	return text
 }
 
-// Plain implements print.Plainer.
-func (p pair) Plain() string { return p.line(syntax.Quote) }
-
-// Raw is the answer in the format print.Unquoted.
-func (p pair) Raw() print.Raw { return print.Raw(p.line(unquoted) + "\n") }
-
-func (p pair) line(quote func(string) string) string {
-	text := quote(string(p.Key))
-	if p.Value != nil {
-		text += "\t" + quote(string(p.Value))
+// Line implements print.Liner.
+func (p pair) Line(quote func(string) string) string {
+	if p.Value == nil {
+		return quote(string(p.Key))
 	}
-	return text
+	return quote(string(p.Key)) + "\t" + quote(string(p.Value))
 }
-
-func unquoted(text string) string { return text }
 
 // written is what the answers to all writes have. Their own columns come before its columns.
 type written struct {
@@ -202,12 +194,5 @@ func open(ctx context.Context, env *command.Env, name string) (io.ReadCloser, er
 	if err := textfile.CheckInput("/dev/stdin"); err != nil {
 		return nil, err
 	}
-	// The pipe ends with ctx. A read from a terminal does not.
-	in, out := io.Pipe()
-	go func() {
-		_, err := io.Copy(out, env.In)
-		out.CloseWithError(err)
-	}()
-	context.AfterFunc(ctx, func() { out.CloseWithError(errors.New("interrupted")) })
-	return in, nil
+	return io.NopCloser(textfile.Interruptible{Context: ctx, Reader: env.In}), nil
 }

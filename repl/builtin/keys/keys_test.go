@@ -28,6 +28,7 @@ import (
 	"kv/repl/script"
 	"kv/repl/shelltest/testfilter"
 	"kv/repl/shelltest/transcript"
+	"kv/repl/syntax"
 )
 
 var table = command.Table{{Title: "Keys", Commands: keys.Commands}}
@@ -161,7 +162,7 @@ func TestList(t *testing.T) {
 			if ctx := open.Load().(*context.Context); (*ctx).Err() == nil {
 				t.Fatalf("%s: a member waits while key %d is printed", line, n)
 			}
-			if got := row.Interface().(print.Plainer).Plain(); n >= len(want) || got != want[n] {
+			if got := row.Interface().(print.Liner).Line(syntax.Quote); n >= len(want) || got != want[n] {
 				t.Fatalf("%s: key %d is %q", line, n, got)
 			}
 			if n++; n == 1 { // what changes meanwhile is not in the list

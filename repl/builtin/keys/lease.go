@@ -45,7 +45,7 @@ var leaseGrant = &command.Command{
 	MoreExamples: []string{"lease grant 1m -id 42"},
 	New: func(f *flag.FlagSet) command.Run {
 		var id client.LeaseID
-		command.Value(f, &id, "id", "give the lease the ID `N`", nonzero(parseLease))
+		command.Value(f, &id, "id", "give the lease the ID `N`", command.Nonzero(parseLease))
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			ttl, err := argument("TTL", args[0], command.Seconds)
 			if err != nil {

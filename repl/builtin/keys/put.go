@@ -3,20 +3,14 @@ package keys
 import (
 	"cmp"
 	"context"
-	"errors"
 	"flag"
-	"fmt"
-	"io"
 	"time"
 
 	"kv/client"
+	"kv/internal/safefile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
-
-// maxValue is an upper bound for values: a key and its value have at most 16 MiB in any cluster. The
-// limits of its members are lower.
-const maxValue = 16 << 20
 
 var put = &command.Command{
 	Name: "put", Args: "KEY [VALUE]", Help: "Set a key.", Writes: true, ReadsPipe: true,
@@ -117,20 +111,9 @@ func (w *write) define(f *flag.FlagSet) {
 
 // defineLease defines the flags that let a lease delete the key.
 func (w *write) defineLease(f *flag.FlagSet) {
-	command.Value(f, &w.lease, "lease", "delete the key when lease `ID` ends", nonzero(parseLease))
-	command.Value(f, &w.ttl, "ttl", "delete the key after `TIME`", nonzero(command.Seconds))
+	command.Value(f, &w.lease, "lease", "delete the key when lease `ID` ends", command.Nonzero(parseLease))
+	command.Value(f, &w.ttl, "ttl", "delete the key after `TIME`", command.Nonzero(command.Seconds))
 	f.BoolVar(&w.keepLease, "keep-lease", false, "keep the key attached to its lease")
-}
-
-// nonzero rejects 0, with which the client would store the key for good.
-func nonzero[V comparable](parse func(string) (V, error)) func(string) (V, error) {
-	return func(text string) (V, error) {
-		v, err := parse(text)
-		if err == nil && v == *new(V) {
-			err = errors.New("must not be 0")
-		}
-		return v, err
-	}
 }
 
 func (w write) options() []client.WriteOption {
@@ -172,12 +155,9 @@ func (w write) valueOf(ctx context.Context, env *command.Env, args []string, fil
 		return nil, err
 	}
 	defer f.Close()
-	value, err := io.ReadAll(io.LimitReader(f, maxValue+1))
+	value, err := safefile.ReadAll(f, "the value")
 	if err == nil && len(value) == 0 && file == "" { // more likely an empty variable of a script than an empty value
 		return nil, command.Misuse("VALUE is missing")
-	}
-	if err == nil && len(value) > maxValue {
-		return nil, fmt.Errorf("the value is larger than %d MiB, more than a cluster can store", maxValue>>20)
 	}
 	return value, err
 }

@@ -52,13 +52,8 @@ func branchOf(e keyspace.Entry) branch {
 	return branch{Key: print.Bytes(e.Name), Shown: shown, Folder: e.Keys > 0, Keys: e.Keys, Depth: e.Depth}
 }
 
-// Plain implements print.Plainer.
-func (b branch) Plain() string { return b.line(syntax.Quote) }
-
-// Raw is the answer in the format print.Unquoted.
-func (b branch) Raw() print.Raw { return print.Raw(b.line(unquoted) + "\n") }
-
-func (b branch) line(quote func(string) string) string {
+// Line implements print.Liner.
+func (b branch) Line(quote func(string) string) string {
 	if b.Folder {
 		return fmt.Sprintf("%s\t%d", quote(string(b.Key)), b.Keys)
 	}

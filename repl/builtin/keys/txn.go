@@ -198,17 +198,12 @@ func (r result) remark() string {
 	return text
 }
 
-// Plain implements print.Plainer.
-func (o outcome) Plain() string { return o.lines(syntax.Quote) }
-
-// Raw is the answer in the format print.Unquoted.
-func (o outcome) Raw() print.Raw { return print.Raw(o.lines(unquoted) + "\n") }
-
-func (o outcome) lines(quote func(string) string) string {
+// Line implements print.Liner.
+func (o outcome) Line(quote func(string) string) string {
 	lines := []string{strconv.FormatBool(o.Succeeded)}
 	for _, r := range o.Results {
 		for _, p := range r.Found {
-			lines = append(lines, p.line(quote))
+			lines = append(lines, p.Line(quote))
 		}
 		if r.Count != nil {
 			lines = append(lines, fmt.Sprint(*r.Count))

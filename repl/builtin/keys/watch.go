@@ -34,7 +34,7 @@ var watch = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		var from, count uint64
 		command.Value(f, &from, "from-rev", "start with the changes of revision `REV`", command.Uint)
-		command.Value(f, &count, "count", "stop after `N` changes", nonzero(command.Uint[uint64]))
+		command.Value(f, &count, "count", "stop after `N` changes", command.Nonzero(command.Uint[uint64]))
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
 		program := programFlag(f, "run `PROGRAM` with sh for each change")

@@ -12,6 +12,7 @@ import (
 
 	"kv/client"
 	"kv/internal/pki"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
@@ -146,7 +147,7 @@ type created struct {
 
 // Draw implements print.Drawer. The command stays on one line, so that it can be copied.
 func (c created) Draw(int) string {
-	address := print.ShellAddress(c.Address)
+	address := words.ShellWord(c.Address)
 	if c.User == "" {
 		return fmt.Sprintf("OK  One node can join within %s:\n%s", c.TTL, c.passTo("kv node -host HOST -join "+address))
 	}

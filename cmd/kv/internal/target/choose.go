@@ -8,7 +8,6 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/internal/words"
 	"kv/repl/command"
-	"kv/repl/print"
 )
 
 // sources are all that can name a cluster or an identity. What takes time to find out, or can fail, is a function, so
@@ -196,5 +195,5 @@ func (s sources) checkScript(chosen []string) error {
 	}
 	return command.Misuse("this kv would use the cluster at %s, but its script uses the cluster at %s; "+
 		"add -addr %[1]s or -addr %[2]s, or make the command a line of the script, without kv",
-		print.ShellAddress(chosen[0]), print.ShellAddress(s.script[0]))
+		words.ShellWord(chosen[0]), words.ShellWord(s.script[0]))
 }

@@ -68,7 +68,7 @@ func certificatesOnly(file string) string {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return file
 	}
-	data, _ := os.ReadFile(file)
+	data, _ := safefile.ReadFile(file)
 	var before, after bytes.Buffer
 	to := &before
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {

@@ -34,7 +34,7 @@ func (w *writes) count() int {
 func TestListsAreWrittenInBatches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		for _, format := range []Format{Plain, Unquoted, JSONLines, CSV, Table} {
+		for _, format := range []Format{Plain, Unquoted, JSONLines, CSV} {
 			var out writes
 			if err := (&Printer{Out: &out, Format: format}).Value(make([]thing, 10_000), 0); err != nil {
 				t.Fatal(err)

@@ -78,7 +78,7 @@ type Liner interface {
 	Line(quote func(string) string) string
 }
 
-// rawer is a Plainer whose text differs in the format Unquoted. Raw includes the last newline, if there is one.
+// rawer is an answer whose text differs in the format Unquoted. Raw includes the last newline, if there is one.
 type rawer interface{ Raw() Raw }
 
 // viewer is an answer that a person sees in another form than a script. The format Table shows its View.
@@ -184,7 +184,8 @@ func (p *Printer) Value(v any, took time.Duration) (err error) {
 		return p.raw(v)
 	}
 	// A list of mixed answers is the course of a command, which may print between them.
-	if !p.Terminal && IsList(v) && !IsEndless(v) && elementOf(reflect.ValueOf(v)).Kind() != reflect.Interface {
+	forProgram := !p.Terminal && p.Format != Table
+	if forProgram && IsList(v) && !IsEndless(v) && elementOf(reflect.ValueOf(v)).Kind() != reflect.Interface {
 		out := &batch{out: bufio.NewWriterSize(p.Out, batchBytes)}
 		defer func() { err = cmp.Or(out.flush(), err) }()
 		p = new(*p)
@@ -286,13 +287,13 @@ func IsEndless(v any) bool {
 // plainText returns one thing as a script sees it, with keys and values unquoted or not.
 func plainText(v any, unquoted bool) string {
 	switch v := v.(type) {
-	case Plainer:
-		return v.Plain()
 	case Liner:
 		if unquoted {
 			return v.Line(func(text string) string { return text })
 		}
 		return v.Line(syntax.Quote)
+	case Plainer:
+		return v.Plain()
 	case Drawer:
 		return Uncolored(strings.TrimSuffix(v.Draw(0), "\n"))
 	case string:

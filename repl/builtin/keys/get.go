@@ -107,8 +107,8 @@ func (v value) TextWith(show func(print.Bytes) string) string {
 	return show(v.Value) + "\n" + print.Dim(v.facts()+"  from "+v.Member)
 }
 
-// Plain implements print.Plainer.
-func (v value) Plain() string { return string(v.Value) }
+// Line implements print.Liner. A value alone needs no quotes.
+func (v value) Line(func(string) string) string { return string(v.Value) }
 
 // Raw is the answer in the format print.Unquoted.
 func (v value) Raw() print.Raw { return print.Raw(v.Value) }

@@ -4,10 +4,10 @@ package job
 
 import (
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
+
+	"kv/internal/words"
 )
 
 // withExec returns the arguments of a program. If they are sh -c LINE, the last command of LINE gets an exec, where
@@ -29,13 +29,12 @@ func withExec(path string, args []string) []string {
 // pipes, background commands, here-documents or comments.
 const (
 	// braced is ${NAME}, or a form such as ${NAME:-8080} with plain text in it.
-	braced     = `\$\{\w+(?:(?::?[-+=?]|[#%])(?:[\w./:@,%#+=*-]|\$\w)*)?\}`
-	parameter  = `\$[\w@*#?$!]|` + braced
-	quoted     = `'[^']*'|"(?:[^"\\$\x60]|\\.|\\\n|` + parameter + `)*"`
-	quotedName = `^(?:"([\w.+-]+)"|'([\w.+-]+)')$`
-	piece      = `[^\s;&|()<>{}'"\\$#\x60]|\{\}|\\.|` + quoted + `|` + parameter
-	wordRest   = `(?:#|` + piece + `)*` // only at the start of a word does # begin a comment
-	word       = `(?:` + piece + `)` + wordRest
+	braced    = `\$\{\w+(?:(?::?[-+=?]|[#%])(?:[\w./:@,%#+=*-]|\$\w)*)?\}`
+	parameter = `\$[\w@*#?$!]|` + braced
+	quoted    = `'[^']*'|"(?:[^"\\$\x60]|\\.|\\\n|` + parameter + `)*"`
+	piece     = `[^\s;&|()<>{}'"\\$#\x60]|\{\}|\\.|` + quoted + `|` + parameter
+	wordRest  = `(?:#|` + piece + `)*` // only at the start of a word does # begin a comment
+	word      = `(?:` + piece + `)` + wordRest
 	// A backslash and a newline join two lines, so only with a blank are they a gap between words.
 	blanks     = `(?:[ \t]|\\\n)*`
 	gap        = blanks + `[ \t]` + blanks
@@ -53,10 +52,10 @@ var (
 	// builtins are the commands of a shell that also exist as files on some systems.
 	builtins = strings.Fields(": [ alias bg cd command echo exec false fc fg getopts hash jobs kill printf pwd read " +
 		"test time true type ulimit umask unalias wait")
-	// Only a supervisor needs these patterns, so they are not compiled at the start of each kv.
-	commandPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(simpleCommand) })
-	bracedPattern  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(braced) })
-	quotedPattern  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(quotedName) })
+
+	commandPattern = words.Regexp(simpleCommand)
+	bracedPattern  = words.Regexp(braced)
+	quotedPattern  = words.Regexp(`^(?:"([\w.+-]+)"|'([\w.+-]+)')$`)
 )
 
 // execOffset returns where the name of the last command of a line begins, or -1 if exec must not stand there.

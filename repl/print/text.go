@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/mattn/go-runewidth"
+
+	"kv/internal/words"
 )
 
 // Width returns the number of columns that a text takes on a terminal.

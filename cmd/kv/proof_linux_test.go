@@ -195,7 +195,7 @@ func TestProofSurvivor(t *testing.T) {
 	c := dialEtcd(t, []string{sharedCluster(t)})
 	for name, givesUp := range map[string]bool{"waits": false, "gives up": true} {
 		cmd := kvCommand(t, nil, "lock", "survivor", "-addr", sharedCluster(t), "-run",
-			`setpriv --reuid 65534 sh -c 'echo "daemon $$"; exec sleep 600 >/dev/null 2>&1' &
+			`setsid setpriv --reuid 65534 sh -c 'echo "daemon $$"; exec sleep 600 >/dev/null 2>&1' &
 			until grep -q sleep /proc/$!/comm; do sleep 0.02; done`)
 		var err error
 		cmd.Path, err = exec.LookPath("setpriv")
@@ -227,7 +227,7 @@ func TestProofWatchAsProcess1(t *testing.T) {
 	put(t, c, "first/2", "")
 	cmd := kvCommand(t, nil, "watch", "first/", "-addr", sharedCluster(t), "-from-rev", fmt.Sprint(first.Revision),
 		"-count", "2", "-run", `if [ $KV_WATCH_KEY = first/1 ]; then
-			(sleep 600 & echo $! >orphan)
+			(sleep 0.2 & echo $! >orphan)
 			setsid -f sh -c 'echo $$ >child; exec sleep 600' >/dev/null 2>&1; `+awaitChild+`
 		else
 			kill $(cat child) || exit 9

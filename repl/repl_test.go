@@ -32,7 +32,8 @@ func TestCommandListsHaveNoSpareRoom(t *testing.T) {
 	}
 }
 
-// answering returns the condition of a cluster whose members answer, of which the first one has a role. change may be nil.
+// answering returns the condition of a cluster whose members answer, of which the first one has a role. change may be
+// nil.
 func answering(role client.Role, change func(*condition.Condition), names ...string) condition.Condition {
 	c := condition.Condition{ClusterName: "lab", Quorum: condition.Quorum{Voters: len(names), Reachable: len(names)}}
 	for _, name := range names {
@@ -75,13 +76,15 @@ func TestPromptText(t *testing.T) {
 		{answering(client.RoleFollower, nil, short...), "", nil, "lab n1[follower] t5 3/3> "},
 		{answering(candidate, nil, short...), "", nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
 		{answering(leader, down(2), short...), "", nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
-		{answering(leader, func(c *condition.Condition) { c.Members[1].Trouble = condition.SlowDisk }, short...), "", nil,
+		{answering(leader, func(c *condition.Condition) { c.Members[1].Trouble = condition.SlowDisk }, short...), "",
+			nil,
 			"lab n1[leader] t5 3/3 (1 slow)> "},
 		{answering(client.RoleFollower, func(c *condition.Condition) { c.Voters = 0 }, short...), "", nil,
 			"lab n1[follower] t5 NO LEADER> "},
 		{condition.Condition{}, "", []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
 		{answering(leader, nil, readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090[leader] t5 3/3> "},
-		{answering(candidate, down(2), readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090 t5 NO QUORUM 1/3> "},
+		{answering(candidate, down(2), readme...), "localhost:8080", nil,
+			"lab@localhost:8080 node-9090 t5 NO QUORUM 1/3> "},
 		{answering(leader, nil, "kv-0.kv-headless.production.svc.cluster.local"), "prod", nil, "lab@prod 1/1> "},
 	} {
 		if got := print.Uncolored(promptText(c.condition, c.where, c.running, 80)); got != c.want {

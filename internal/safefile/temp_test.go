@@ -18,7 +18,8 @@ func TestLeftoversAreRemoved(t *testing.T) {
 	must(t, err)
 	must(t, f.Close(), dead.Lock.Close())
 	must(t, os.WriteFile(filepath.Join(dir, ".kv-notes"), nil, 0o600))
-	must(t, safefile.WriteFile(dir+"/slow", safefile.WriteOptions{}, func(io.Writer) error { return write(dir+"/fast", "") }))
+	must(t, safefile.WriteFile(dir+"/slow", safefile.WriteOptions{},
+		func(io.Writer) error { return write(dir+"/fast", "") }))
 	expectNames(t, dir, ".kv-notes", "fast", "slow")
 }
 

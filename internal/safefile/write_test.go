@@ -120,7 +120,8 @@ func TestBadNamesFailBeforeWrite(t *testing.T) {
 		cases[dir+"/closed/f"] = "closed/f: cannot create a file in its directory: permission denied"
 	}
 	for name, want := range cases {
-		err := safefile.WriteFile(name, safefile.WriteOptions{}, func(io.Writer) error { return errors.New("write was called") })
+		err := safefile.WriteFile(name, safefile.WriteOptions{},
+			func(io.Writer) error { return errors.New("write was called") })
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", name, err, want)
 		}

@@ -61,7 +61,8 @@ type BackupRecord struct {
 	millis  atomic.Int64
 }
 
-// OpenBackupRecord reads the record in a data directory. One that cannot be read counts as none: the next backup replaces it.
+// OpenBackupRecord reads the record in a data directory. One that cannot be read counts as none: the next backup
+// replaces it.
 func OpenBackupRecord(dir *storage.Dir) *BackupRecord {
 	r := &BackupRecord{dir: dir}
 	text, _ := dir.ReadFile(recordFile)

@@ -21,9 +21,10 @@ import (
 
 // This file is the file of `kv secret`, and the proof that both ends of a connection have it.
 //
-// The file has the cluster's CA, unless that is external, and a join secret. A removed member keeps the CA, so only the join
-// secret shows who may create a cluster or join it. It is never sent: an Ed25519 key is derived from it, and both sides of a
-// TLS 1.3 handshake present that key and accept no other. So each signs the transcript of this one connection, the server first.
+// The file has the cluster's CA, unless that is external, and a join secret. A removed member keeps the CA, so only the
+// join secret shows who may create a cluster or join it. It is never sent: an Ed25519 key is derived from it, and both
+// sides of a TLS 1.3 handshake present that key and accept no other. So each signs the transcript of this one
+// connection, the server first.
 
 const (
 	header = "# The secret of a kv cluster. Whoever has this file is an admin.\n"

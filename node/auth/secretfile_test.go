@@ -77,7 +77,8 @@ func TestDamagedFiles(t *testing.T) {
 		damaged = append(damaged, file[:length])
 	}
 	for _, text := range damaged {
-		if _, err := auth.ParseSecret([]byte(text)); err == nil || strings.Contains(err.Error(), file[len(file)-64:][:8]) {
+		if _, err := auth.ParseSecret([]byte(text)); err == nil ||
+			strings.Contains(err.Error(), file[len(file)-64:][:8]) {
 			t.Fatalf("got error %v for\n%s", err, text)
 		}
 	}

@@ -15,9 +15,9 @@ import (
 //
 // A call is forwarded once: two members that each believe the other leads would loop.
 //
-// Writes travel on the stream that clients use (package mux), one for each user, so that the leader checks the same rights
-// as for a unary call. A user's renewals of leases have such a stream of their own, where they do not wait behind large
-// writes. Other calls are unary, and so is a call that overlaps with no other.
+// Writes travel on the stream that clients use (package mux), one for each user, so that the leader checks the same
+// rights as for a unary call. A user's renewals of leases have such a stream of their own, where they do not wait
+// behind large writes. Other calls are unary, and so is a call that overlaps with no other.
 
 // Forwarder sends a member's calls to its leader. It is safe for concurrent use.
 type Forwarder struct {

@@ -128,7 +128,8 @@ func TestSymbolicLinksOut(t *testing.T) {
 		t.Skip("this user may not create symbolic links")
 	}
 	for _, name := range []string{
-		LockFile, formatFile, formatFile + tmpSuffix, identityFile, identityFile + tmpSuffix, voteFile, voteFile + tmpSuffix,
+		LockFile, formatFile, formatFile + tmpSuffix, identityFile, identityFile + tmpSuffix, voteFile, voteFile +
+			tmpSuffix,
 		logDir, "log/meta", "log/meta" + tmpSuffix, "log/" + segmentName(1), "log/" + segmentName(2), snapshotsDir,
 	} {
 		dir, outside := t.TempDir(), t.TempDir()

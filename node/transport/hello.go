@@ -8,8 +8,8 @@ import (
 
 // This file lets a member of a secured cluster say whom it calls, in the first message of TLS.
 //
-// A node that has lost its data has another key, so its former cluster ends each handshake with it before any call. That
-// message is all that the node gets to see. Anyone can send it, so it must never stop a cluster that has data.
+// A node that has lost its data has another key, so its former cluster ends each handshake with it before any call.
+// That message is all that the node gets to see. Anyone can send it, so it must never stop a cluster that has data.
 
 // prefix begins an entry among the protocols that a client offers (ALPN). It is never negotiated.
 const prefix = "kv-for/"

@@ -90,7 +90,8 @@ func (c *Cluster) Run(commands string) string {
 	c.loads.Attach(shell.Env)
 	defer c.variables.lend(shell)()
 	shell.Env.Patient = true
-	if code, _ := shell.Run(context.Background(), commands); code != 0 { // not t.Context, which ends before the clean-up
+	// not t.Context, which ends before the clean-up
+	if code, _ := shell.Run(context.Background(), commands); code != 0 {
 		c.t.Fatalf("%s: %s", commands, &errs)
 	}
 	return strings.TrimSuffix(out.String(), "\n")

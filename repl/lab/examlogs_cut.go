@@ -17,8 +17,8 @@ var (
 		`|(` + numberedName + `|\pL\)|\p{Lu}\s)[\s|\[(<>→-]*\d)`) // "P2 1", "(b) 1" or "B 1"
 )
 
-// CheckCutLogs returns an error if the text after a separator of the shell, such as `;` or `|`, belongs to the logs before
-// that separator. The shell would otherwise start a cluster on only a part of the logs.
+// CheckCutLogs returns an error if the text after a separator of the shell, such as `;` or `|`, belongs to the logs
+// before that separator. The shell would otherwise start a cluster on only a part of the logs.
 func CheckCutLogs(rest string) error {
 	rest = strings.TrimLeft(rest, "| \t")
 	program := assignments.ReplaceAllString(rest, "")

@@ -7,9 +7,9 @@ import (
 	"kv/node/playground"
 )
 
-// LogsPossibleWith returns a number of nodes with which Raft can lead to the logs, if the additional nodes have only entry
-// 1. It returns 0 if that number is above the limit of an arrangement. Fewer nodes may be enough, too. The logs must
-// have passed playground.Cluster.CheckArrangement.
+// LogsPossibleWith returns a number of nodes with which Raft can lead to the logs, if the additional nodes have only
+// entry 1. It returns 0 if that number is above the limit of an arrangement. Fewer nodes may be enough, too. The logs
+// must have passed playground.Cluster.CheckArrangement.
 //
 // The proof is a history in which no entry is overwritten. In each term, the node with the most entries of that term
 // leads, and sends each other node as many of them as that node has in the end. So at the election for a term, each

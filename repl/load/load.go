@@ -273,7 +273,8 @@ func (l *Load) client(number int) {
 		if l.schedule != nil {
 			now := due
 			var ok bool
-			if due, ok = l.schedule.take(now); !ok || due > now && !wait.Sleep(l.ctx, due-now) {
+			due, ok = l.schedule.take(now)
+			if !ok || (due > now && !wait.Sleep(l.ctx, due-now)) {
 				return
 			}
 		} else if due >= l.end {

@@ -109,7 +109,8 @@ func (r *run) tap(name string) []grpc.DialOption {
 		if err != nil {
 			return nil, err
 		}
-		return &tappedStream{ClientStream: s, call: r.newCall(ctx, name, method), requests: make(chan any, 2*speed.MaxOverlap)}, nil
+		return &tappedStream{ClientStream: s, call: r.newCall(ctx, name, method),
+			requests: make(chan any, 2*speed.MaxOverlap)}, nil
 	}
 	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(unary), grpc.WithChainStreamInterceptor(stream)}
 }

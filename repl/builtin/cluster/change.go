@@ -198,7 +198,8 @@ var snapshot = &command.Command{
 	Changes:   func([]string) bool { return true },
 	New: func(f *flag.FlagSet) command.Run {
 		var keep uint64
-		command.Value(f, &keep, "keep", "leave the newest `N` entries in the log", command.Nonzero(command.Uint[uint64]))
+		command.Value(f, &keep, "keep", "leave the newest `N` entries in the log",
+			command.Nonzero(command.Uint[uint64]))
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			s, err := env.Client.Snapshot(ctx, command.First(args), keep)
 			if err != nil {

@@ -71,9 +71,11 @@ var health = &command.Command{
 		v.credentials = env.Client.SavedCredentials()
 		findings := judge(v, took, failed)
 		switch {
-		case errors.Is(failed, client.ErrClusterMismatch): // the node is wrong, and its old cluster may well accept writes
+		// the node is wrong, and its old cluster may well accept writes
+		case errors.Is(failed, client.ErrClusterMismatch):
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
-		case failed != nil && !(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority() && !v.blocked()):
+		case failed != nil &&
+			!(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority() && !v.blocked()):
 			err = &command.VerdictError{Text: v.verdictOnWrites(), Kind: command.Unavailable}
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
@@ -183,7 +185,8 @@ func (v view) judgeBackups() []finding {
 		return nil
 	case age > oldBackup:
 		detail += fmt.Sprintf(", %d hours ago", int(age.Hours()))
-		return []finding{{warning, "backups", detail, "Run `kv backup -dir DIR -keep N` every day. If a job does that, check its log."}}
+		return []finding{{warning, "backups", detail,
+			"Run `kv backup -dir DIR -keep N` every day. If a job does that, check its log."}}
 	default:
 		return []finding{{ok, "backups", detail, ""}}
 	}
@@ -205,7 +208,8 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	case isRefused && !v.blocked():
 		return finding{bad, "writes", "refused, since the leader has no majority", ""}
 	case failed != nil && v.blocked():
-		return finding{bad, "writes", "they do not commit, since no entries are stored by " + strings.Join(v.idleVoters(), ", "), ""}
+		return finding{bad, "writes", "they do not commit, since no entries are stored by " +
+			strings.Join(v.idleVoters(), ", "), ""}
 	case v.full() && (failed == nil || errors.Is(failed, client.ErrPermissionDenied)):
 		return finding{bad, "writes", "the quota refuses those that add data; deletes work", ""}
 	case errors.Is(failed, client.ErrPermissionDenied):
@@ -280,7 +284,8 @@ func (v view) judgeMajority(failed error) finding {
 	case v.condition().IsLeaderAlone():
 		return finding{bad, "majority", text, "Enough voters run, but too few answer the leader in time. See below."}
 	case !q.Majority():
-		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
+		return finding{bad, "majority", text,
+			fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
 	case !v.FromLeader && v.Faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader && slices.ContainsFunc(v.links, Link.Failed):
@@ -465,7 +470,8 @@ func (v view) judgeVersions() (found []finding) {
 		for _, version := range slices.SortedFunc(maps.Keys(versions), compareReleases) {
 			parts = append(parts, version+" on "+strings.Join(versions[version], ", "))
 		}
-		found = append(found, finding{warning, "versions", strings.Join(parts, "; "), "Upgrade the older ones, one after the other."})
+		found = append(found,
+			finding{warning, "versions", strings.Join(parts, "; "), "Upgrade the older ones, one after the other."})
 	}
 	if v.Upgrade != "" {
 		detail := fmt.Sprintf("the cluster has version %d, so members can run an older release, and newer features are off", v.ClusterVersion)

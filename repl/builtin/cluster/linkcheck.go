@@ -37,8 +37,8 @@ func (l Link) Failed() bool { return l.GetFailure() != "" }
 // Links are the calls that members have tried. Nothing is known about a link that is missing.
 type Links []Link
 
-// CheckLinks asks each of the callers to try the ports of the receivers. It takes seconds if a port is silent, so members
-// that may be dead or frozen should be left out.
+// CheckLinks asks each of the callers to try the ports of the receivers. It takes seconds if a port is silent, so
+// members that may be dead or frozen should be left out.
 func CheckLinks(ctx context.Context, env *command.Env, callers, receivers []string) Links {
 	defer waiting.For(ctx, "until the members have tried to reach each other")()
 	ctx, cancel := context.WithTimeout(waiting.Off(ctx), timeFor(env))

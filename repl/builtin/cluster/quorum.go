@@ -122,7 +122,7 @@ func askVoters(ctx context.Context, env *command.Env) (voters []voter) {
 	defer cancel()
 	p := env.Playground
 	m, err := env.Client.Members(ctx)
-	if err != nil || !m.FromLeader && p == nil { // without a leader only a playground knows which members run
+	if err != nil || (!m.FromLeader && p == nil) { // without a leader only a playground knows which members run
 		return nil
 	}
 	for _, member := range m.Members {

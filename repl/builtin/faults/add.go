@@ -31,7 +31,8 @@ var add = &command.Command{
 		var limit time.Duration
 		command.Value(f, &limit, "wait", "give up after `TIME` (default: no limit)", command.Duration)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			return addNode(ctx, env, command.First(args), cmp.Or(limit, command.GivenTimeout(env.Client), math.MaxInt64))
+			return addNode(ctx, env, command.First(args),
+				cmp.Or(limit, command.GivenTimeout(env.Client), math.MaxInt64))
 		}
 	},
 }

@@ -26,7 +26,8 @@ func inSlowMotion(t *testing.T, nodes int, test func(t *testing.T, s *script.Ses
 		run := func(line string) {
 			t.Helper()
 			if code, _ := s.Run(t.Context(), line); code != print.ExitOK {
-				t.Fatalf("%s: exit code %d\n%s\nin flight: %+v", line, code, &out, s.Env.Playground.Network().InFlight())
+				t.Fatalf("%s: exit code %d\n%s\nin flight: %+v", line, code, &out,
+					s.Env.Playground.Network().InFlight())
 			}
 		}
 		run("put a 0")
@@ -131,7 +132,8 @@ func TestElectWithoutNode(t *testing.T) {
 
 // TestSlowElection: the timers expire when a majority has lost the leader, and heal leaves slow motion on.
 func TestSlowElection(t *testing.T) {
-	for _, c := range []struct{ fault, repair string }{{"kill n1", "start n1"}, {"isolate n1", "heal"}, {"isolate n1", "heal n1"}} {
+	for _, c := range []struct{ fault, repair string }{{"kill n1", "start n1"}, {"isolate n1", "heal"},
+		{"isolate n1", "heal n1"}} {
 		t.Run(c.repair, func(t *testing.T) {
 			inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
 				run("hold -pace 1s; " + c.fault + "; put a 1; expect leader != n1")

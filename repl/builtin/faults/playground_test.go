@@ -18,7 +18,11 @@ import (
 	"kv/repl/shelltest/transcript"
 )
 
-var table = command.Table{{Title: "Keys", Commands: keys.Commands}, {Title: "Cluster", Commands: cluster.Commands}, {Title: "Playground", Commands: faults.Commands}}
+var table = command.Table{
+	{Title: "Keys", Commands: keys.Commands},
+	{Title: "Cluster", Commands: cluster.Commands},
+	{Title: "Playground", Commands: faults.Commands},
+}
 
 func TestTranscripts(t *testing.T) { transcript.Run(t, table) }
 
@@ -56,7 +60,8 @@ func TestQuestions(t *testing.T) {
 		run("pause n1", 1)
 		run("fail-disk n1", 1)
 		run("kill n1 -y", 0)
-		if !strings.Contains(s.Env.Playground.Faults()[0].String(), "isolate n3") || len(s.Env.Playground.Faults()) != 1 {
+		if !strings.Contains(s.Env.Playground.Faults()[0].String(), "isolate n3") ||
+			len(s.Env.Playground.Faults()) != 1 {
 			t.Errorf("faults: %v", s.Env.Playground.Faults())
 		}
 	})
@@ -100,7 +105,8 @@ func TestTransferInSlowMotion(t *testing.T) {
 		s := transcript.Start(t, append(command.Table{{Commands: trace.Commands}}, table...), 3)
 		var out strings.Builder
 		s.Out.Out, s.Err.Out = &out, &out
-		if code, _ := s.Run(t.Context(), "hold -pace 3s; transfer; release; expect leader != n1"); code != print.ExitOK {
+		if code, _ := s.Run(t.Context(),
+			"hold -pace 3s; transfer; release; expect leader != n1"); code != print.ExitOK {
 			t.Fatal(out.String())
 		}
 		leader := s.Env.Playground.Leader()
@@ -142,7 +148,8 @@ func TestMessages(t *testing.T) {
 		if got := out.String(); !strings.Contains(got, "message 999999 is not in flight") {
 			t.Error(got)
 		}
-		if code, _ := s.Run(t.Context(), "elect n2"); code != print.ExitFailed || !strings.Contains(out.String(), "n2 is in contact with a leader") {
+		if code, _ := s.Run(t.Context(), "elect n2"); code != print.ExitFailed ||
+			!strings.Contains(out.String(), "n2 is in contact with a leader") {
 			t.Errorf("exit code %d: %s", code, &out)
 		}
 	})

@@ -114,7 +114,8 @@ func apply(ctx context.Context, env *command.Env, p *backup.Plan) (backup.Result
 	}
 	r, err := p.Apply(ctx, backup.Of(c), func(r backup.Result) { env.Progress(howFar(p, r)) })
 	if r.NotAdvanced != nil {
-		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. Restart the clients of the old cluster, "+
+		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. "+
+			"Restart the clients of the old cluster, "+
 			"whose watches and expected revisions are no longer valid.", p.Backup.Revision, r.NotAdvanced)
 	}
 	return r, incomplete(p, r, err)
@@ -133,7 +134,7 @@ func incomplete(p *backup.Plan, r backup.Result, err error) error {
 		err = fmt.Errorf("other clients changed %s during the %s, such as %s",
 			words.Count(r.Changed, "key"), verb, syntax.Quote(r.Named[0]))
 	}
-	if err == nil || r.Done() == 0 && r.Unknown == 0 {
+	if err == nil || (r.Done() == 0 && r.Unknown == 0) {
 		return err
 	}
 	done := howFar(p, r)
@@ -147,7 +148,8 @@ func incomplete(p *backup.Plan, r backup.Result, err error) error {
 func partly(err error, done, verb string) error {
 	next := fmt.Sprintf("Run the command again to %s the others.", verb)
 	if print.IsLasting(err) {
-		next = strings.TrimSpace(fmt.Sprintf("%s Once the cause is removed, the same command can %s the others.", print.Describe(err).Advice, verb))
+		next = strings.TrimSpace(fmt.Sprintf("%s Once the cause is removed, the same command can %s the others.",
+			print.Describe(err).Advice, verb))
 	}
 	return &command.PartialError{Err: err, Done: done + ". " + next}
 }

@@ -62,7 +62,8 @@ func confirmTxn(ctx context.Context, env *command.Env, ops []client.Op) (bool, e
 		counting, cancel := context.WithTimeout(ctx, countWait)
 		found, err := countKeys(counting, env, *op.Range, read{})
 		cancel()
-		if err != nil && !env.Confirm("Delete all keys "+which(*op.Range)+"?") || err == nil && !confirmDelete(env, *op.Range, found.Count) {
+		if (err != nil && !env.Confirm("Delete all keys "+which(*op.Range)+"?")) ||
+			(err == nil && !confirmDelete(env, *op.Range, found.Count)) {
 			return false, nil
 		}
 	}

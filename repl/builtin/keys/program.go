@@ -111,8 +111,8 @@ func (p *program) run(ctx context.Context, env *command.Env, how command.Program
 	return 0, &command.ScriptError{ExitCode: code, Text: text}
 }
 
-// runForEach runs the program for one change after the other, until it fails or ctx ends. It asks for a change only when
-// the program has ended, so those that are still to come wait in the history of the cluster.
+// runForEach runs the program for one change after the other, until it fails or ctx ends. It asks for a change only
+// when the program has ended, so those that are still to come wait in the history of the cluster.
 func (p *program) runForEach(ctx context.Context, env *command.Env, events print.Live[event]) error {
 	defer p.series.Close()
 	for e, err := range events {

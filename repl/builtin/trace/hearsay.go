@@ -214,8 +214,8 @@ func (h *history) dropExited(refusing []string, at time.Time) {
 // not known since when there has been none.
 func (h *history) hasUndatedSuccessor(last span) bool { return last.Term < h.term && h.untimed[h.term] }
 
-// consecutive reports whether it is known that no member led between two spans. If the members that answer have missed an
-// election, there may have been another leader, or the second one may have begun earlier.
+// consecutive reports whether it is known that no member led between two spans. If the members that answer have missed
+// an election, there may have been another leader, or the second one may have begun earlier.
 func (h *history) consecutive(first, second span) bool {
 	areRivals := first.Term == second.Term && first.Member != second.Member
 	if areRivals || h.rivaled[first.Term] || h.rivaled[second.Term] {

@@ -201,5 +201,6 @@ func change(edit func(*Contexts) error) error {
 	if err := edit(c); err != nil {
 		return err
 	}
-	return safefile.WriteFile(c.file, safefile.WriteOptions{}, func(w io.Writer) error { return json.NewEncoder(w).Encode(c) })
+	return safefile.WriteFile(c.file, safefile.WriteOptions{},
+		func(w io.Writer) error { return json.NewEncoder(w).Encode(c) })
 }

@@ -1,4 +1,5 @@
-// Package startadvice says what to type after a mistake in the command that starts a node, and how to start the next node.
+// Package startadvice says what to type after a mistake in the command that starts a node, and how to start the next
+// node.
 //
 // It is for people who run several nodes on one machine, as the README does: node N has the ports 8079+N and 9089+N,
 // and the directory data/nodeN. An Advisor compares the typed command with that pattern, and with what the data

@@ -16,7 +16,7 @@ type MemoryLimit struct {
 }
 
 func (l MemoryLimit) lower(other MemoryLimit) MemoryLimit {
-	if l.Bytes == 0 || other.Bytes != 0 && other.Bytes < l.Bytes {
+	if l.Bytes == 0 || (other.Bytes != 0 && other.Bytes < l.Bytes) {
 		return other
 	}
 	return l

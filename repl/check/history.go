@@ -205,7 +205,8 @@ func (h *History) Reset() {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.keys, h.owned, h.held, h.pruneAt, h.stopped, h.floor = map[string]*keyHistory{}, nil, 0, h.interval, false, floor{}
+	h.keys, h.owned, h.held = map[string]*keyHistory{}, nil, 0
+	h.pruneAt, h.stopped, h.floor = h.interval, false, floor{}
 }
 
 // Stopped reports whether the history found a violation, and does not record any more.

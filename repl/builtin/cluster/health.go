@@ -71,8 +71,8 @@ var health = &command.Command{
 		v.credentials = env.Client.SavedCredentials()
 		findings := judge(v, took, failed)
 		switch {
-		// the node is wrong, and its old cluster may well accept writes
 		case errors.Is(failed, client.ErrClusterMismatch):
+			// The node is wrong, and its old cluster may well accept writes.
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
 		case failed != nil &&
 			!(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority() && !v.blocked()):
@@ -474,7 +474,8 @@ func (v view) judgeVersions() (found []finding) {
 			finding{warning, "versions", strings.Join(parts, "; "), "Upgrade the older ones, one after the other."})
 	}
 	if v.Upgrade != "" {
-		detail := fmt.Sprintf("the cluster has version %d, so members can run an older release, and newer features are off", v.ClusterVersion)
+		detail := fmt.Sprintf("the cluster has version %d, so members can run an older release, "+
+			"and newer features are off", v.ClusterVersion)
 		found = append(found, finding{warning, "upgrade", detail, "To raise the version, " + v.Upgrade + "."})
 	}
 	return found

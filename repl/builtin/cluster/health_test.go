@@ -88,7 +88,8 @@ func TestJudge(t *testing.T) {
 				Reason: "no route to host"}}
 		}, failed: client.ErrNoLeader,
 			want: []string{"bad writes", "bad leader: none", "warning majority: 3 of 3",
-				"warning n2: it runs, but other members cannot connect to it at a:1: connection refused, a:2: no route to host"}},
+				"warning n2: it runs, but other members cannot connect to it at " +
+					"a:1: connection refused, a:2: no route to host"}},
 		"founded again": {change: func(v *view) { v.Own[2].Value.WantedBy = "c0ffee" },
 			want: []string{"bad n3: the members of another cluster, c0ffee, take it"}},
 		"of another cluster": {change: func(v *view) {
@@ -139,10 +140,13 @@ func TestJudge(t *testing.T) {
 			CertificateExpiry: inDays(9)}), want: []string{`warning n2: its CA certificate "CN=ca" expires in 9 days`}},
 		"expired": {change: has(client.Resources{Certificate: "CN=n2", CertificateExpiry: inDays(-1)}),
 			want: []string{`bad n2: its certificate "CN=n2" has expired`}},
-		"client expires": {change: func(v *view) { v.credentials = &client.Credentials{Chain: []*x509.Certificate{{NotAfter: inDays(3)}}} },
+		"client expires": {change: func(v *view) {
+			v.credentials = &client.Credentials{Chain: []*x509.Certificate{{NotAfter: inDays(3)}}}
+		},
 			want: []string{"warning client: the certificate of this client expires in 3 days"}},
 		"cannot store": {change: has(client.Resources{Failure: "its log was deleted"}),
-			want: []string{"warning majority: 3 of 3 voters are reachable, 2 are needed; 1 of them cannot store entries; the next failure", "bad n2: its log was deleted"}},
+			want: []string{"warning majority: 3 of 3 voters are reachable, 2 are needed; " +
+				"1 of them cannot store entries; the next failure", "bad n2: its log was deleted"}},
 		"a clock is off, and one is not known": {change: func(v *view) {
 			v.Own[0].Value.ClockOffset, v.Own[0].Value.ClockError, v.Own[1].Value.ClockError = -30*time.Second,
 				time.Millisecond, time.Millisecond

@@ -74,7 +74,8 @@ func (d details) View() any {
 		Size     print.Size
 		particulars
 	}{
-		Member: d.Member, Role: d.Role, Leader: d.Leader, Term: d.Term, VotedFor: condition.VotedFor(d.reported()), Commit: d.Commit, Applied: d.Applied,
+		Member: d.Member, Role: d.Role, Leader: d.Leader, Term: d.Term, VotedFor: condition.VotedFor(d.reported()),
+		Commit: d.Commit, Applied: d.Applied,
 		Last: d.Last, Snapshot: d.Snapshot, Revision: d.Revision, Keys: d.Keys, Size: d.Size, particulars: d.particulars,
 	}
 	view.Next, view.Match = condition.Indexes(d.reported())
@@ -140,7 +141,8 @@ func (s sideBySide) Draw(width int) string {
 // cells returns the column of a member.
 func (m summary) cells() []string {
 	values := []any{
-		print.Visible(m.Member), m.Role, print.Visible(m.Leader), m.Term, print.Visible(condition.VotedFor(m.reported())), m.Commit, m.Applied,
+		print.Visible(m.Member), m.Role, print.Visible(m.Leader), m.Term,
+		print.Visible(condition.VotedFor(m.reported())), m.Commit, m.Applied,
 		m.Last, m.Snapshot, m.Revision, m.Keys, m.Size,
 	}
 	cells := make([]string, len(values))

@@ -19,9 +19,10 @@ type node struct {
 	Data    string      `json:"data_dir" csv:"6" spare:"1"`
 }
 
-var moods = map[playground.State]print.Mood{playground.Running: print.Good, playground.Paused: print.Warning,
-	playground.Joining: print.Warning,
-	playground.Killed:  print.Bad, playground.Failed: print.Bad, playground.Diverged: print.Bad}
+var moods = map[playground.State]print.Mood{
+	playground.Running: print.Good, playground.Paused: print.Warning, playground.Joining: print.Warning,
+	playground.Killed: print.Bad, playground.Failed: print.Bad, playground.Diverged: print.Bad,
+}
 
 var nodes = &command.Command{
 	Name: "nodes", Playground: true, Changes: never, Help: "List the nodes of the playground.",

@@ -115,8 +115,8 @@ func apply(ctx context.Context, env *command.Env, p *backup.Plan) (backup.Result
 	r, err := p.Apply(ctx, backup.Of(c), func(r backup.Result) { env.Progress(howFar(p, r)) })
 	if r.NotAdvanced != nil {
 		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. "+
-			"Restart the clients of the old cluster, "+
-			"whose watches and expected revisions are no longer valid.", p.Backup.Revision, r.NotAdvanced)
+			"Restart the clients of the old cluster, whose watches and expected revisions are no longer valid.",
+			p.Backup.Revision, r.NotAdvanced)
 	}
 	return r, incomplete(p, r, err)
 }

@@ -91,6 +91,25 @@ func TestBackOnKeptCluster(t *testing.T) {
 	})
 }
 
+// TestKeyThatNoNodeHasAppliedYet: n1 has restarted without a majority, so it answers that there are no keys.
+func TestKeyThatNoNodeHasAppliedYet(t *testing.T) {
+	asPerson(t, func(s *student) {
+		s.answers(false)
+		s.types("put mine 1; learn 1.1")
+		_, err := s.session.Env.Client.Put(s.t.Context(), "city", []byte("of another program"))
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		s.types("kill n1 n2 n3 -y; start n1")
+		asked := s.answers(false)
+		s.tries("learn again")
+		s.types("expect get city == 'of another program' within 1m")
+		if len(*asked) != 1 || !strings.Contains((*asked)[0], "(city)") {
+			s.t.Errorf("asked %q", *asked)
+		}
+	})
+}
+
 // TestScriptKeepsItsKeys: nobody has agreed, so a lesson deletes only what lessons have written.
 func TestScriptKeepsItsKeys(t *testing.T) {
 	asPerson(t, func(s *student) {

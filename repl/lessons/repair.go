@@ -160,26 +160,48 @@ func repairNodes(ctx context.Context, p *playground.Cluster) error {
 }
 
 // deleteOldKeys deletes those keys of a bound lesson that a repaired cluster still has from lessons. A key of the user
-// goes only if the lesson puts it, and a person has agreed to that in consentToRepair.
+// goes only if the lesson puts it, and a person agrees. consentToRepair has usually asked already. But before the
+// repair, the nodes that answered may not have applied the key.
 func deleteOldKeys(ctx context.Context, env *command.Env, l *lesson) error {
+	ofLessons, ofUser, err := findOldKeys(ctx, env, l)
+	if err == nil && len(ofUser) > 0 {
+		err = command.Of[keyConsent](env.State).ask(env, questionOn(ofUser...))
+	}
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, repairTimeout) // the person may have thought for long
+	defer cancel()
+	for _, key := range slices.Compact(slices.Sorted(slices.Values(append(ofLessons, ofUser...)))) {
+		if _, err := env.Ask(ctx, "delete -- "+syntax.Quote(key)); err != nil { // as a command, so that Owners notes it
+			return err
+		}
+	}
+	return env.Playground.AwaitLog(ctx)
+}
+
+// findOldKeys returns the keys for deleteOldKeys.
+func findOldKeys(ctx context.Context, env *command.Env, l *lesson) (ofLessons, ofUser []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
 	if err := env.Playground.AwaitLog(ctx); err != nil { // the repair may have let a held write pass
-		return err
+		return nil, nil, err
 	}
 	for _, keys := range l.WrittenKeys() {
 		found, err := env.Client.List(ctx, "", client.Within(keys))
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		for kv, err := range found.All() {
-			if err == nil && (fresh.OwnersOf(env).IsLessons(kv) || (env.Interactive() && l.Puts(kv.Key))) {
-				_, err = env.Ask(ctx, "delete -- "+syntax.Quote(kv.Key)) // as a command, so that Owners notes it
-			}
 			if err != nil {
-				return err
+				return nil, nil, err
+			}
+			if fresh.OwnersOf(env).IsLessons(kv) {
+				ofLessons = append(ofLessons, kv.Key)
+			} else if env.Interactive() && l.Puts(kv.Key) && !slices.Contains(ofUser, kv.Key) {
+				ofUser = append(ofUser, kv.Key)
 			}
 		}
 	}
-	return env.Playground.AwaitLog(ctx)
+	return ofLessons, ofUser, nil
 }

@@ -54,7 +54,10 @@ func playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, isFresh 
 	}
 	ctx = fresh.AsLesson(ctx, env)
 	if !isFresh {
-		if err := deleteOldKeys(ctx, env, l); err != nil {
+		err := deleteOldKeys(ctx, env, l)
+		if errors.Is(err, command.ErrDeclined) {
+			return nil, errKeysKept
+		} else if err != nil {
 			return nil, fmt.Errorf("delete the keys of the lesson: %w", err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"kv/client"
@@ -47,7 +48,7 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 	default:
 		err := consentToRepair(ctx, env, l, leftovers)
 		if errors.Is(err, command.ErrDeclined) {
-			return false, errors.New("the lesson was not started, because it needs to overwrite these keys")
+			return false, errKeysKept
 		} else if err != nil {
 			return false, err
 		}
@@ -55,6 +56,8 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 	c.end()
 	return isFresh, nil
 }
+
+var errKeysKept = errors.New("the lesson was not started, because it needs to overwrite these keys")
 
 // adoptKeys counts a key as a lesson's if a command of the bound lesson writes that very value. The page offers the
 // first write of the first lesson to every visitor.
@@ -139,6 +142,8 @@ func catchUp(ctx context.Context, env *command.Env) error {
 // consentToRepair asks before a bound lesson runs on the cluster as it is, if that removes nodes or overwrites keys of
 // the user. It returns command.ErrDeclined if the person keeps their keys.
 func consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers []string) error {
+	consent := command.Of[keyConsent](env.State)
+	consent.isGiven.Store(false)
 	if err := confirmRemoval(env, l.Nodes, leftovers); err != nil {
 		return err
 	}
@@ -147,14 +152,30 @@ func consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers
 		return nil
 	}
 	own, err := fresh.OwnersOf(env).UsersKeys(ctx, env, written...)
-	question := "This lesson overwrites or deletes your keys (" + fresh.NameKeys(own) + "). Continue?"
-	if err != nil {
-		question = "This lesson writes keys, and no node answers whether they are in use. Continue?"
-	}
-	if (err != nil || len(own) > 0) && !env.Confirm(question) {
-		return command.ErrDeclined
+	switch {
+	case err != nil:
+		return consent.ask(env, "This lesson writes keys, and no node answers whether they are in use. Continue?")
+	case len(own) > 0:
+		return consent.ask(env, questionOn(own...))
 	}
 	return nil
+}
+
+// keyConsent records whether the person has let the lesson that is being prepared overwrite their keys. It is a value
+// of a command.State.
+type keyConsent struct{ isGiven atomic.Bool }
+
+// ask asks the person unless they have agreed already. It returns command.ErrDeclined for a no.
+func (c *keyConsent) ask(env *command.Env, question string) error {
+	if !c.isGiven.Load() && !env.Confirm(question) {
+		return command.ErrDeclined
+	}
+	c.isGiven.Store(true)
+	return nil
+}
+
+func questionOn(keys ...string) string {
+	return "This lesson overwrites or deletes your keys (" + fresh.NameKeys(keys) + "). Continue?"
 }
 
 // stop ends the lesson, and repairs the cluster. After a lie, it replaces the cluster. After `arrange` it does that

@@ -180,8 +180,12 @@ func (c *Cluster) Wipe(_ context.Context, name string) error {
 		if err := checkWipe(s, state, why); err != nil {
 			return err
 		}
+		if c.closing.Err() != nil { // Close may be removing the directory
+			return errClosed
+		}
 		c.records.act(time.Now(), kvv1.Event_ACTION_WIPE, name)
 		if err := s.wipe(); err != nil {
+			s.state = Killed // so that the wipe can be repeated
 			return fmt.Errorf("wipe %s: %w", name, err)
 		}
 		return os.Mkdir(s.dir, 0o700) // the empty directory tells the next Open of the node

@@ -165,6 +165,9 @@ func (c *Cluster) names() (names, wiped []string, founder string, err error) {
 	case count < 0 || count > MaxNodes:
 		return nil, nil, "", fmt.Errorf("the number of nodes is %d, but must be between 1 and %d", count, MaxNodes)
 	case len(names) == 0:
+		for _, name := range wiped {
+			_ = os.Remove(filepath.Join(c.dir, name)) // the node was a member of an earlier cluster
+		}
 		return allNames[:cmp.Or(count, 3)], nil, founder, nil
 	case count > 0 && (count < len(names) || count > found):
 		return nil, nil, "", fmt.Errorf("%s has a playground of %d nodes, not %d", c.dir, found, count)

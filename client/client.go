@@ -42,7 +42,7 @@ type Client struct {
 func init() { route.OfClient = func(c any) *route.Router { return c.(*Client).router } }
 
 // Dial returns a client of the cluster to which the members at addresses belong. Each address is
-// the HOST:PORT of a client port, another form that dial.Address knows, or a list of them with commas.
+// the HOST:PORT of a client port, also written as a URL, a port or a host alone, or a list of them with commas.
 // One is enough; with more, the client also starts when some members are down.
 // If the addresses turn out to belong to different clusters, all calls fail with
 // ErrClusterMismatch.

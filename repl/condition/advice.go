@@ -1,7 +1,6 @@
 package condition
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -77,7 +76,7 @@ func (c Condition) Plays(members ...string) bool {
 	})
 }
 
-var byNumber = regexp.MustCompile(`\{([^{|]*)\|([^}]*)\}`)
+var byNumber = words.Regexp(`\{([^{|]*)\|([^}]*)\}`)
 
 // Advise returns the advice for a cause, which concerns some members or else the whole cluster.
 func (c Condition) Advise(cause Cause, members ...string) string {

@@ -25,8 +25,8 @@ func LinkedGroup(voters []string, size int, linked func(a, b string) bool) []str
 	return voters[:size]
 }
 
-// LinksTolerated returns how many of the voters may fail, whichever they are, so that a Group of the needed size is
-// left. It is 0 if there is no such group even now.
+// LinksTolerated returns how many of the voters may fail, whichever they are, so that a LinkedGroup of the needed size
+// is left. It is 0 if there is no such group even now.
 func LinksTolerated(voters []string, needed int, linked func(a, b string) bool) int {
 	if LinkedGroup(voters, len(voters), linked) != nil {
 		return max(0, len(voters)-needed)

@@ -52,12 +52,7 @@ func New(cfg Config) *Compactor {
 }
 
 // Notify notifies the Compactor of a changed state. It does not block.
-func (c *Compactor) Notify() {
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
-}
+func (c *Compactor) Notify() { wait.Nudge(c.changed) }
 
 // Run compacts the history until ctx ends. It sleeps while nothing changes and nothing
 // gets too old.

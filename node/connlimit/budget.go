@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // charge is the memory that an encoded message keeps until it is sent.
@@ -114,10 +116,7 @@ func (b *budget) give(c charge) {
 	}
 	b.returned++
 	if b.waiting > 0 {
-		select {
-		case b.freed <- struct{}{}:
-		default:
-		}
+		wait.Nudge(b.freed)
 	}
 }
 

@@ -90,10 +90,7 @@ func (l *Lessor) Notify() {
 	index, term := l.cfg.Machine.Applied()
 	l.arrivals.note(index, term, l.cfg.Now())
 	if l.cfg.Machine.Stats().LastGrant > l.seen.Load() {
-		select {
-		case l.granted <- struct{}{}:
-		default:
-		}
+		wait.Nudge(l.granted)
 	}
 }
 

@@ -238,10 +238,7 @@ func (p *preallocator) notify(s *segment) {
 	if !s.low() || s.size.Load() >= s.limit && p.ready.Load() {
 		return
 	}
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	wait.Nudge(p.wake)
 }
 
 func (p *preallocator) allocate() error {

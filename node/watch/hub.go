@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"kv/internal/wait"
 	"kv/node/bounds"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
@@ -78,7 +79,7 @@ func (h *Hub) Publish() {
 	h.publishing.Lock()
 	h.published = append(h.published, view)
 	h.publishing.Unlock()
-	signal(h.wake)
+	wait.Nudge(h.wake)
 }
 
 // Run offers what is published until ctx ends. All watches end with it.
@@ -233,7 +234,7 @@ func (h *Hub) resume(w *watcher, at position) {
 	if at.offset == 0 && at.revision > h.offered {
 		w.lag, w.next = position{}, at.revision
 	}
-	signal(w.wake)
+	wait.Nudge(w.wake)
 }
 
 // bufferChanges bounds a watcher's buffer, as bounds.WatchBuffer does in bytes.
@@ -270,7 +271,7 @@ func (w *watcher) offer(c fsm.Change) {
 	}
 	w.buffer = append(w.buffer, c)
 	w.bytes += size
-	signal(w.wake)
+	wait.Nudge(w.wake)
 }
 
 // fallBehind has the watcher read the history itself from a revision on. The buffer keeps
@@ -280,12 +281,5 @@ func (w *watcher) fallBehind(revision uint64) {
 	for n := len(w.buffer); n > 0 && w.buffer[n-1].Item.ModRevision == revision; n-- {
 		w.buffer = w.buffer[:n-1]
 	}
-	signal(w.wake)
-}
-
-func signal(wake chan struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
+	wait.Nudge(w.wake)
 }

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // pulse tells the watches of a hub when to send progress. It has one timer for all of them, so a quiet watch costs
@@ -79,7 +81,7 @@ func (p *pulse) tick() {
 		}
 		if fresh && now-time.Duration(b.sentAt.Load()) >= interval {
 			b.due.Store(true)
-			signal(b.wake)
+			wait.Nudge(b.wake)
 		}
 		if p.period == 0 || b.period() < p.period {
 			p.period = b.period()

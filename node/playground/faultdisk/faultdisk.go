@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/wait"
 	"kv/node/storage"
 )
 
@@ -107,15 +108,6 @@ func (p *Power) Cut() {
 	p.once.Do(func() { close(p.off) })
 }
 
-func (p *Power) isOff() bool {
-	select {
-	case <-p.off:
-		return true
-	default:
-		return false
-	}
-}
-
 // Hook is the storage.DiskHook of this run.
 func (p *Power) Hook(op storage.DiskOp) (done func(error) error, err error) {
 	if !p.await(p.off) {
@@ -124,7 +116,7 @@ func (p *Power) Hook(op storage.DiskOp) (done func(error) error, err error) {
 	d := p.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p.isOff() {
+	if wait.IsClosed(p.off) {
 		return nil, ErrOff
 	}
 	if d.broken != nil {
@@ -147,7 +139,7 @@ func (p *Power) end(kind storage.OpKind, ended func(error), err error) error {
 	d := p.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	off := p.isOff()
+	off := wait.IsClosed(p.off)
 	if !off || kind != storage.Sync {
 		ended(err)
 	}

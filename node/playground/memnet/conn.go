@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"os"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // conn is one end of a connection. Its buffer has no limit, so a write never waits. network.mu guards its fields.
@@ -43,7 +45,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		now, until := time.Now(), c.deadline
 		switch {
 		case c.closed:
-			c.nudge() // another Read may wait
+			wait.Nudge(c.wake) // another Read may wait
 			return 0, net.ErrClosed
 		case !until.IsZero() && !now.Before(until):
 			return 0, os.ErrDeadlineExceeded
@@ -86,13 +88,6 @@ func (c *conn) sleep(until time.Time) {
 	}
 }
 
-func (c *conn) nudge() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
-
 func (c *conn) Write(b []byte) (int, error) {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
@@ -109,7 +104,7 @@ func (c *conn) send(data []byte) {
 	if !c.peer.closed {
 		latency := c.network.latency(c.address.Addr(), c.peer.address.Addr())
 		c.peer.incoming = append(c.peer.incoming, segment{data, time.Now().Add(latency)})
-		c.peer.nudge()
+		wait.Nudge(c.peer.wake)
 	}
 }
 
@@ -125,7 +120,7 @@ func (c *conn) Close() error {
 
 func (c *conn) close() {
 	c.closed, c.incoming = true, nil
-	c.nudge()
+	wait.Nudge(c.wake)
 	c.send(nil)
 }
 
@@ -133,7 +128,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
 	c.deadline = t
-	c.nudge()
+	wait.Nudge(c.wake)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kv/internal/dial"
+	"kv/internal/wait"
 )
 
 // flushTimeout is how long Pause waits for writes under way. A write that the kernel
@@ -66,7 +67,7 @@ func (p *Process) Resume() {
 	p.resumed.Store(nil)
 	close(*resumed)
 	for c := range p.conns {
-		if c.isClosed() {
+		if wait.IsClosed(c.closed) {
 			delete(p.conns, c)
 			_ = c.Conn.Close()
 		}
@@ -218,13 +219,4 @@ func (c *conn) Close() error {
 	}
 	delete(p.conns, c)
 	return c.Conn.Close()
-}
-
-func (c *conn) isClosed() bool {
-	select {
-	case <-c.closed:
-		return true
-	default:
-		return false
-	}
 }

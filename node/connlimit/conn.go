@@ -22,6 +22,8 @@ type conn struct {
 	refusal *refusal     // nil unless the connection is beyond Limits.Conns
 	begun   atomic.Int64 // calls since the last read
 
+	expendable bool // guarded by server.mu; see MarkExpendable
+
 	afterHandshake func() // needs no lock: one goroutine sets and clears this field before net/http can read it
 
 	// For the goroutine that reads.

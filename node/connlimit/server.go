@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"net"
 	"runtime"
 	"slices"
@@ -23,7 +22,6 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"kv/node/bounds"
-
 	"kv/proto/kverr"
 )
 
@@ -84,6 +82,7 @@ type Server struct {
 
 	mu       sync.Mutex // guards what follows
 	conns    map[*conn]struct{}
+	stopping bool               // CloseExpendable was called
 	shortage time.Time          // see noteShortage
 	observed map[*conn]progress // nil unless closeStalled is due
 }
@@ -124,16 +123,6 @@ func (s *Server) Connections() int {
 
 // MaxConnections returns the limit of Connections.
 func (s *Server) MaxConnections() int { return s.limits.Conns }
-
-// CloseConnections closes all connections. Stop alone waits for those that have not finished their handshake.
-func (s *Server) CloseConnections() {
-	s.mu.Lock()
-	conns := slices.Collect(maps.Keys(s.conns))
-	s.mu.Unlock()
-	for _, c := range conns {
-		_ = c.Close()
-	}
-}
 
 // RegisterService implements grpc.ServiceRegistrar.
 func (s *Server) RegisterService(service *grpc.ServiceDesc, implementation any) {

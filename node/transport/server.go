@@ -66,7 +66,7 @@ func (s *service) AppendEntries(stream grpc.BidiStreamingServer[kvv1.AppendEntri
 // servePipeline answers the appends of a pipeline in their order.
 func (s *service) servePipeline(stream grpc.BidiStreamingServer[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse]) error {
 	ctx := stream.Context()
-	s.t.listener.markPooled(ctx)
+	connlimit.MarkExpendable(ctx)
 	in := replication.NewInbox(s.t.cfg.MaxAppendBytes)
 	s.t.wg.Go(func() { in.Fill(ctx, stream.Recv) }) // ends with the stream, at the end of the handler
 	for {

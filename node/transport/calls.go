@@ -30,7 +30,16 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 
 // Join sends a member's own request to join, or to record its addresses, to the leader.
 func (t *Transport) Join(ctx context.Context, id raft.ServerID, addr raft.ServerAddress, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
-	return ask(ctx, t, call{name: "join", id: id, target: addr}, kvv1.RaftClient.Join, req)
+	c := call{name: "join", id: id, target: addr}
+	p, err := t.peers.get(id, addr)
+	if err != nil {
+		return nil, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
+	}
+	resp, err := kvv1.NewRaftClient(p.control).Join(ctx, req)
+	if err != nil {
+		return nil, t.refused(callError(ctx, c, err))
+	}
+	return resp, nil
 }
 
 // Removed tells a node that the cluster has removed it. The call has a connection of its own, because the usual ones
@@ -115,20 +124,6 @@ func invoke[Req, Resp any](t *Transport, c call, method func(kvv1.RaftClient, co
 	ctx, cancel := t.cfg.Clock.WithTimeout(t.calls.context(), c.timeout)
 	defer cancel()
 	resp, err := method(kvv1.NewRaftClient(p.control), c.mark.In(ctx), req, grpc.WaitForReady(c.wait))
-	if err != nil {
-		return none, t.refused(callError(ctx, c, err))
-	}
-	return resp, nil
-}
-
-// ask makes one of the node's own calls, in the caller's context.
-func ask[Req, Resp any](ctx context.Context, t *Transport, c call, method func(kvv1.RaftClient, context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (Resp, error) {
-	var none Resp
-	p, err := t.peers.get(c.id, c.target)
-	if err != nil {
-		return none, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
-	}
-	resp, err := method(kvv1.NewRaftClient(p.control), ctx, req)
 	if err != nil {
 		return none, t.refused(callError(ctx, c, err))
 	}

@@ -48,9 +48,6 @@ func (cs *contacts) get(id raft.ServerID) contact {
 func (cs *contacts) set(id raft.ServerID, c contact) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.byID == nil {
-		cs.byID = make(map[raft.ServerID]contact)
-	}
 	cs.byID[id] = c
 }
 

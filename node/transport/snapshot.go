@@ -80,15 +80,9 @@ func (s *service) InstallSnapshot(stream grpc.ClientStreamingServer[kvv1.Install
 	return stream.SendAndClose(resp)
 }
 
-// chunkStream is the part of the gRPC stream that chunkReader needs.
-type chunkStream interface {
-	Context() context.Context
-	Recv() (*kvv1.InstallSnapshotRequest, error)
-}
-
 // chunkReader receives and checks the chunks of a snapshot.
 type chunkReader struct {
-	stream  chunkStream
+	stream  kvv1.Raft_InstallSnapshotServer
 	size    int64 // from the header
 	offset  int64 // of the next chunk
 	idle    time.Duration

@@ -206,9 +206,6 @@ func shownChain(ctx context.Context) []admission {
 // admitted reports whether a chain shows that a caller that this member does not know has joined later than its log
 // ends. The chain may continue the last long one that this member has verified.
 func (g *Guard) admitted(chain []admission, p Peer) bool {
-	if g.Newest == nil {
-		return false
-	}
 	view := g.view()
 	if slices.ContainsFunc(view.with(chain), p.Is) {
 		return true

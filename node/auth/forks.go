@@ -16,7 +16,7 @@ import (
 // checkOwnAdmissions calls Forgot if the chain has an admission that this member has signed, for an entry that it
 // lacks. A member signs only for an entry on its own disk. So whoever shows that admission, the disk is an old copy.
 func (g *Guard) checkOwnAdmissions(chain []admission) {
-	if g.Lacks == nil || g.Newest == nil || len(chain) == 0 {
+	if len(chain) == 0 {
 		return
 	}
 	self, clusterID := []string{"@" + g.Keyring.Incarnation()}, g.Newest().ClusterID
@@ -50,9 +50,6 @@ func (g *Guard) Verifies(summary *kvv1.LogSummary) bool {
 // joinedInFork returns the server IDs that one of this member's members has admitted at an entry that this member
 // lacks, and those that they have admitted in turn. None of them was removed according to this member's log.
 func (g *Guard) joinedInFork(chain []admission) (joined []string) {
-	if g.Lacks == nil || g.Newest == nil {
-		return nil
-	}
 	members, clusterID := g.Members(), g.Newest().ClusterID
 	for _, a := range chain {
 		if a.signedBy(joined, clusterID) || (a.signedBy(members, clusterID) && g.Lacks(a.Index, a.Term, a.Member)) {

@@ -40,18 +40,17 @@ type Config struct {
 	// AskMembers returns the server IDs of the voters that the leader knows. It blocks for a short time, and
 	// fails while this member starts or stops.
 	AskMembers func() ([]string, error)
-	// Newest returns the newest view among this member's own and those that AskMembers has got. Optional: without it,
-	// admissions do not count.
+	// Newest returns the newest view among this member's own and those that AskMembers has got.
 	Newest func() View
 	// Lacks reports whether it is certain that this member's log does not have an entry at which a server ID was a
-	// member, and never will. Optional, but needed with Forgot.
+	// member, and never will.
 	Lacks func(index, term uint64, serverID string) bool
 	// Forgot is called when this member is shown an admission that it has signed itself, for an entry that it lacks.
 	Forgot func(index uint64, serverID string)
 	// Refusal returns the error for a call to the client port from a member that this one does not know, or nil for
-	// ErrUnauthenticated. It may block. Optional.
+	// ErrUnauthenticated. It may block.
 	Refusal func(context.Context, Peer) error
-	// PortRefusal returns what the Raft port or the client port tells a client that gets no handshake. Optional.
+	// PortRefusal returns what the Raft port or the client port tells a client that gets no handshake.
 	PortRefusal func(raftPort bool) dial.Refusal
 }
 
@@ -122,7 +121,7 @@ func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 	if p.Kind == pki.Member {
 		c := &Caller{guard: g, peer: p}
 		err := c.Err()
-		if err != nil && g.Refusal != nil {
+		if err != nil {
 			err = cmp.Or(g.Refusal(ctx, p), err)
 		}
 		return c, err

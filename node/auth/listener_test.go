@@ -12,8 +12,8 @@ import (
 
 	"google.golang.org/grpc/peer"
 
+	"kv/internal/dial"
 	"kv/internal/pki"
-
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -37,6 +37,7 @@ func newPort(t *testing.T, raft bool) *port {
 	p := &port{Service: newService(t), t: t}
 	g := p.Guard
 	g.Users = p.Machine.Users
+	g.PortRefusal = func(bool) dial.Refusal { return dial.Refusal{} }
 	g.Members = func() []string { return []string{"n1@" + g.Keyring.Incarnation()} }
 	var err error
 	if g.Secret, err = ParseSecret(NewSecret(g.Keyring.ca.Load().Encode())); err != nil {

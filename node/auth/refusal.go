@@ -33,12 +33,7 @@ func cannotCheck(user string, e *kverr.Error) *kverr.Error {
 const refuseWithin = 100 * time.Millisecond
 
 // refusal returns what the port tells a client that gets no handshake.
-func (l *listener) refusal() dial.Refusal {
-	if l.guard.PortRefusal == nil {
-		return dial.Refusal{}
-	}
-	return l.guard.PortRefusal(l.membersOnly)
-}
+func (l *listener) refusal() dial.Refusal { return l.guard.PortRefusal(l.membersOnly) }
 
 // Refuse sends a refusal in place of the answer to a ClientHello, and returns err, which ends the handshake.
 func Refuse(c net.Conn, r dial.Refusal, err error) error {

@@ -27,12 +27,11 @@ const slack = 10
 // minPause is the shortest time between two checks.
 const minPause = 100 * time.Millisecond
 
-// Config connects a Compactor to its member. All fields are required, unless they say otherwise.
+// Config connects a Compactor to its member. All fields are required.
 type Config struct {
 	Machine *fsm.Machine
-	Limits  Limits
-	// Current, if set, returns the limits in place of Limits. It is called when Run begins.
-	Current func() Limits
+	// Limits is called when Run begins.
+	Limits func() Limits
 	// Now is the clock by which the history ages.
 	Now func() time.Time
 	// Compact replicates a compaction: revision is the oldest to keep.
@@ -57,10 +56,8 @@ func (c *Compactor) Notify() { wait.Nudge(c.changed) }
 // Run compacts the history until ctx ends. It sleeps while nothing changes and nothing
 // gets too old.
 func (c *Compactor) Run(ctx context.Context) {
-	if c.cfg.Current != nil {
-		c.cfg.Limits = c.cfg.Current()
-	}
-	times := &revisionTimes{age: c.cfg.Limits.Age}
+	limits := c.cfg.Limits()
+	times := &revisionTimes{age: limits.Age}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -70,7 +67,7 @@ func (c *Compactor) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if revision := c.firstToKeep(times); revision > 0 {
+		if revision := c.firstToKeep(limits, times); revision > 0 {
 			if err := c.cfg.Compact(ctx, revision); err != nil {
 				c.cfg.Logger.Debug("cannot compact the history", "revision", revision, "error", err)
 			}
@@ -78,21 +75,21 @@ func (c *Compactor) Run(ctx context.Context) {
 		if !wait.Sleep(ctx, minPause) {
 			return
 		}
-		timer.Reset(c.cfg.Limits.Age / slack)
+		timer.Reset(limits.Age / slack)
 	}
 }
 
 // firstToKeep returns the revision with which the history should start, 0 if it can stay
 // as it is.
-func (c *Compactor) firstToKeep(times *revisionTimes) uint64 {
-	m, limits, stats := c.cfg.Machine, c.cfg.Limits, c.cfg.Machine.Stats()
+func (c *Compactor) firstToKeep(limits Limits, times *revisionTimes) uint64 {
+	stats := c.cfg.Machine.Stats()
 	expired := times.observe(c.cfg.Now(), stats.Revision)
 	changes, bytes := stats.HistoryChanges, stats.HistoryBytes
 	full := changes > limits.Changes+limits.Changes/slack || bytes > limits.Bytes+limits.Bytes/slack
 	if !full && expired < stats.Oldest {
 		return 0
 	}
-	view := m.View()
+	view := c.cfg.Machine.View()
 	defer view.Release()
 	first := expired + 1
 	if full {

@@ -42,8 +42,10 @@ func compactor(t *testing.T, limits Limits) *Compactor {
 	for range 4 {
 		m.Put(strings.Repeat("v", 9), "a", "b")
 	}
-	return New(Config{Machine: m.Machine, Limits: limits, Now: func() time.Time { return at(0) }})
+	return New(Config{Machine: m.Machine, Limits: fixed(limits), Now: func() time.Time { return at(0) }})
 }
+
+func fixed(limits Limits) func() Limits { return func() Limits { return limits } }
 
 func TestFirstRevisionToKeep(t *testing.T) {
 	t.Parallel()
@@ -77,7 +79,7 @@ func TestFirstRevisionToKeep(t *testing.T) {
 			if tt.expired > 0 {
 				times.samples = []sample{{at(0).Add(-time.Hour), tt.expired}}
 			}
-			if got := c.firstToKeep(times); got != tt.want {
+			if got := c.firstToKeep(c.cfg.Limits(), times); got != tt.want {
 				t.Errorf("the history should start with revision %d, want %d", got, tt.want)
 			}
 		})
@@ -88,13 +90,16 @@ func TestFirstRevisionToKeep(t *testing.T) {
 func TestLimitsHaveSlack(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
-	c := New(Config{Machine: m.Machine, Limits: Limits{Changes: 100, Bytes: 1 << 20, Age: time.Hour}, Now: func() time.Time { return at(0) }})
+	c := New(Config{
+		Machine: m.Machine, Limits: fixed(Limits{Changes: 100, Bytes: 1 << 20, Age: time.Hour}),
+		Now: func() time.Time { return at(0) },
+	})
 	for i := 1; i <= 111; i++ {
 		want := uint64(0)
 		if m.Put("v", "k"); i == 111 {
 			want = 13
 		}
-		if got := c.firstToKeep(&revisionTimes{age: time.Hour}); got != want {
+		if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != want {
 			t.Fatalf("after %d changes the history should start with %d, want %d", i, got, want)
 		}
 	}
@@ -104,15 +109,18 @@ func TestLimitsHaveSlack(t *testing.T) {
 func TestNewestRevisionStays(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
-	c := New(Config{Machine: m.Machine, Limits: Limits{Changes: 1, Bytes: 1, Age: time.Hour}, Now: func() time.Time { return at(0) }})
+	c := New(Config{
+		Machine: m.Machine, Limits: fixed(Limits{Changes: 1, Bytes: 1, Age: time.Hour}),
+		Now: func() time.Time { return at(0) },
+	})
 	m.Put("v", "a", "b", "c")
 	m.Put("v", "a", "b", "c")
 	m.Compact(3)
-	if got := c.firstToKeep(&revisionTimes{age: time.Hour}); got != 0 {
+	if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != 0 {
 		t.Errorf("the history should start with %d", got)
 	}
 	m.Put("v", "a")
-	if got := c.firstToKeep(&revisionTimes{age: time.Hour}); got != 4 {
+	if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != 4 {
 		t.Errorf("after another write the history should start with %d", got)
 	}
 }
@@ -121,12 +129,15 @@ func TestNewestRevisionStays(t *testing.T) {
 func TestLargeRevisionOutlastsTheNextWrite(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
-	c := New(Config{Machine: m.Machine, Limits: Limits{Changes: 3, Bytes: 1 << 20, Age: time.Hour}, Now: func() time.Time { return at(0) }})
+	c := New(Config{
+		Machine: m.Machine, Limits: fixed(Limits{Changes: 3, Bytes: 1 << 20, Age: time.Hour}),
+		Now: func() time.Time { return at(0) },
+	})
 	m.Put("v", "a")
 	m.Put("v", "a", "b", "c", "d", "e")
 	for i, want := range []uint64{3, 3, 4} {
 		m.Put("v", "x")
-		if got := c.firstToKeep(&revisionTimes{age: time.Hour}); got != want {
+		if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != want {
 			t.Errorf("after %d more writes the history should start with %d, want %d", i+1, got, want)
 		}
 	}
@@ -140,7 +151,7 @@ func TestRunWaitsForChanges(t *testing.T) {
 		checks, compacted := 0, uint64(0)
 		c := New(Config{
 			Machine: m.Machine,
-			Limits:  Limits{Changes: 10, Bytes: 1 << 20, Age: time.Hour},
+			Limits:  fixed(Limits{Changes: 10, Bytes: 1 << 20, Age: time.Hour}),
 			Now:     func() time.Time { checks++; return time.Now() },
 			Compact: func(_ context.Context, revision uint64) error { compacted = revision; return nil },
 			Logger:  slog.New(slog.DiscardHandler),
@@ -188,7 +199,7 @@ func TestSparedRevisionOutlastsTheNextWrite(t *testing.T) {
 			m.Put("v", "a", "b")
 			var oldest atomic.Uint64
 			c := New(Config{
-				Machine: m.Machine, Limits: Limits{Changes: tt.changes, Bytes: none, Age: age}, Now: time.Now,
+				Machine: m.Machine, Limits: fixed(Limits{Changes: tt.changes, Bytes: none, Age: age}), Now: time.Now,
 				Compact: func(_ context.Context, revision uint64) error { oldest.Store(revision); return nil },
 			})
 			go c.Run(t.Context())

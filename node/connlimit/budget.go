@@ -36,7 +36,7 @@ type valueID struct {
 }
 
 func newBudget(limit int64) *budget {
-	return &budget{limit: limit, turn: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
+	return &budget{limit: limit, turn: make(chan struct{}, 1), freed: make(chan struct{}, 1), values: map[valueID]int{}}
 }
 
 // tryTake takes a charge if it need not wait.
@@ -89,9 +89,6 @@ func (b *budget) add(c charge) bool {
 	}
 	b.used += c.own
 	for _, v := range c.values {
-		if b.values == nil {
-			b.values = make(map[valueID]int)
-		}
 		id := valueID{&v[0], len(v)}
 		if b.values[id] == 0 {
 			b.used += int64(len(v))

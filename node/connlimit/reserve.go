@@ -27,9 +27,7 @@ type reservation struct {
 // read, and those of ctx.
 func reserve(ctx context.Context, c *conn, stream *semaphore.Weighted, m any, size int) (*reservation, error) {
 	r := &reservation{size: int64(size + prefixBytes), conn: c, stream: stream}
-	if c.server.protobuf {
-		r.values = sharedValues(m, size)
-	}
+	r.values = sharedValues(m, size)
 	for _, v := range r.values {
 		size -= len(v)
 	}

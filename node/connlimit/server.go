@@ -70,7 +70,6 @@ type Server struct {
 	*grpc.Server
 	limits     Limits
 	maxMessage int64
-	protobuf   bool // the codec's format
 	log        *bounds.Logger
 
 	held        atomic.Int64     // bytes of all connections
@@ -88,12 +87,12 @@ type Server struct {
 }
 
 // NewServer makes a server that takes messages of up to maxMessage bytes and encodes all messages
-// with codec. The bytes fields of a protobuf response must not change after it was sent.
+// with codec, which must write protobuf. The bytes fields of a response must not change after it was sent.
 func NewServer(l Limits, codec encoding.CodecV2, maxMessage int, options ...grpc.ServerOption) *Server {
 	l = l.withDefaults()
 	places := min(max(l.Conns/8, 2), 64)
 	s := &Server{
-		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: bounds.NewLogger(l.Logger),
+		limits: l, maxMessage: int64(maxMessage), log: bounds.NewLogger(l.Logger),
 		large: newBudget(bounds.Unsent(l.Bytes)), huge: newBudget(bounds.Unsent(l.Bytes)),
 		refused: make(chan struct{}, places), told: make(chan *time.Timer, 2*places), conns: make(map[*conn]struct{}),
 	}

@@ -62,12 +62,7 @@ func (g *gateway) probe(checks ...check) http.HandlerFunc {
 }
 
 // checkLive returns why the node does not work.
-func (g *gateway) checkLive(context.Context) error {
-	if g.Live == nil {
-		return nil
-	}
-	return g.Live()
-}
+func (g *gateway) checkLive(context.Context) error { return g.Live() }
 
 // checkRead makes a linearizable read, and waits for a leader only briefly.
 func (g *gateway) checkRead(ctx context.Context) error {

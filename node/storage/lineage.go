@@ -17,7 +17,6 @@ const (
 // LineageStore keeps what a member knows of its committed log, in two files: a summary that is replaced now and then,
 // and a short record of the last committed entry that is overwritten often. Raft needs neither, so a missing or damaged
 // file reads as empty, and a failed write does not stop the member. It is not safe for concurrent use.
-// A nil store keeps nothing.
 type LineageStore struct {
 	disk      disk
 	committed *os.File // nil until the first SetCommitted
@@ -31,9 +30,6 @@ func (s *LineageStore) Committed() []byte { return s.read(committedFile) }
 
 // SetSummary replaces the summary, durably.
 func (s *LineageStore) SetSummary(data []byte) error {
-	if s == nil {
-		return nil
-	}
 	if s.disk.lacks(voteFile, nil) {
 		return errEmptied
 	}
@@ -42,9 +38,6 @@ func (s *LineageStore) SetSummary(data []byte) error {
 
 // SetCommitted overwrites the record. It outlives the process at once, and a power failure after SyncCommitted.
 func (s *LineageStore) SetCommitted(data []byte) (err error) {
-	if s == nil {
-		return nil
-	}
 	if s.committed == nil {
 		if s.disk.lacks(voteFile, nil) {
 			return errEmptied
@@ -64,7 +57,7 @@ func (s *LineageStore) SetCommitted(data []byte) (err error) {
 
 // SyncCommitted makes the record durable.
 func (s *LineageStore) SyncCommitted() error {
-	if s == nil || s.committed == nil {
+	if s.committed == nil {
 		return nil
 	}
 	return s.disk.sync(s.committed)
@@ -103,9 +96,6 @@ func checkedData(file []byte) []byte {
 }
 
 func (s *LineageStore) read(name string) []byte {
-	if s == nil {
-		return nil
-	}
 	file, _ := s.disk.readFile(name)
 	return checkedData(file)
 }

@@ -54,15 +54,8 @@ func (l *Log) Stalled() time.Duration { return max(l.timer.elapsed(), l.removing
 // Err returns the failure that made the log unusable, nil if it works or is just closed.
 func (l *Log) Err() error { return l.failure.err() }
 
-// BytesAfter returns how much of the log follows the entry at index, in bytes on disk. An index
-// before the log counts all of it.
-func (l *Log) BytesAfter(index uint64) int64 {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.bytesAfter(index)
-}
-
-// BytesBetween returns how much of the log follows the entry at one index, up to the entry at another.
+// BytesBetween returns how much of the log follows the entry at one index, up to the entry at another, in bytes on
+// disk. An index before the log counts all of it.
 func (l *Log) BytesBetween(after, upTo uint64) int64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -164,7 +157,7 @@ func (l *Log) locked(fn func() error) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	if err := l.preallocator.err(); err != nil {
+	if err := l.preallocator.failure.err(); err != nil {
 		return l.failure.fail(err)
 	}
 	return fn()

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"math"
 	"os"
 	"testing"
 	"time"
@@ -177,13 +178,15 @@ func TestCacheIsBounded(t *testing.T) {
 	}
 }
 
+func bytesToEnd(l *Log, after uint64) int64 { return l.BytesBetween(after, math.MaxUint64) }
+
 // TestBytesAndEntries stores entries of a sector each, eight sectors a segment of
 // which the first is the opening frame.
 func TestBytesAndEntries(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	l := mustOpen(t, dir, small)
-	if n, m := l.BytesAfter(0), l.EntriesIn(1<<30); n != 0 || m != 0 {
+	if n, m := bytesToEnd(l, 0), l.EntriesIn(1<<30); n != 0 || m != 0 {
 		t.Fatalf("an empty log has %d bytes, %d entries", n, m)
 	}
 	for i := range uint64(30) {
@@ -192,7 +195,7 @@ func TestBytesAndEntries(t *testing.T) {
 	check := func() {
 		t.Helper()
 		for after, want := range map[uint64]int64{30: 0, 99: 0, 29: 1, 28: 2, 27: 4, 21: 10, 20: 12, 7: 23 + 3} {
-			if n := l.BytesAfter(after); n != want*sector {
+			if n := bytesToEnd(l, after); n != want*sector {
 				t.Errorf("%d bytes after entry %d, expected %d sectors", n, after, want)
 			}
 		}
@@ -207,7 +210,7 @@ func TestBytesAndEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	check()
-	if n, m := l.BytesAfter(0), l.EntriesIn(1<<30); n != l.BytesAfter(5) || n != 25*sector+4*sector || m != 25 {
+	if n, m := bytesToEnd(l, 0), l.EntriesIn(1<<30); n != bytesToEnd(l, 5) || n != 25*sector+4*sector || m != 25 {
 		t.Errorf("%d bytes, %d entries in all after a compaction", n, m)
 	}
 	if err := l.Close(); err != nil {

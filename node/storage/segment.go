@@ -186,11 +186,13 @@ func (at location) decode(index uint64, bytes int, out *raft.Log, fill func([]by
 // preallocator writes zeros ahead of the writer: the next part of the segment in use, and then the
 // next segment. The writer makes what is not ready in time.
 type preallocator struct {
-	disk    disk // without a timer: only the writer's operations delay anybody
-	wake    chan struct{}
-	quit    chan struct{}
-	done    chan struct{}
-	failure atomic.Pointer[error]
+	disk disk // without a timer: only the writer's operations delay anybody
+	wake chan struct{}
+	quit chan struct{}
+	done chan struct{}
+	// failure has no onFatal. The writer makes it fatal: the goroutine must not, because OnFatal may call Close, which
+	// waits for it.
+	failure stickyFailure
 
 	mu      wait.Mutex // guards what follows; held while the spare is made
 	current *segment
@@ -215,19 +217,10 @@ func (p *preallocator) run() {
 		case <-p.wake:
 		}
 		if err := p.allocate(); err != nil {
-			p.failure.Store(&err)
+			p.failure.fail(err)
 			return
 		}
 	}
-}
-
-// err returns why preallocation failed. The writer makes it fatal: the goroutine must not, because
-// OnFatal may call Close, which waits for it.
-func (p *preallocator) err() error {
-	if err := p.failure.Load(); err != nil {
-		return *err
-	}
-	return nil
 }
 
 // low reports whether s has less than half a step of zeros left.

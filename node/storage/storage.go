@@ -79,12 +79,8 @@ func (o Options) withDefaults() Options {
 		o.SegmentBytes = 64 << 20
 	}
 	o.SegmentBytes = (o.SegmentBytes + sector - 1) / sector * sector
-	if o.CacheBytes == 0 {
-		o.CacheBytes = 16 << 20
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.CacheBytes = cmp.Or(o.CacheBytes, 16<<20)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
 
@@ -237,28 +233,11 @@ func (s *Stores) Repair() error {
 }
 
 // Close closes the stores. It is idempotent and waits for the disk.
-func (s *Stores) Close() error {
-	var err error
-	if s.Log != nil {
-		err = s.Log.Close()
-	}
-	if s.Vote != nil {
-		err = errors.Join(err, s.Vote.Close())
-	}
-	if s.Lineage != nil {
-		err = errors.Join(err, s.Lineage.close())
-	}
-	return err
-}
+func (s *Stores) Close() error { return errors.Join(s.Log.Close(), s.Vote.Close(), s.Lineage.close()) }
 
 // Stalled returns how long the disk operation that the log or the vote waits for has lasted, 0 if
 // there is none.
 func (s *Stores) Stalled() time.Duration { return max(s.Log.Stalled(), s.Vote.timer.elapsed()) }
 
 // SlowSync returns how long a recent sync of the log or the vote took if it was slow, and otherwise 0.
-func (s *Stores) SlowSync() time.Duration {
-	if s.slow == nil { // the Stores were put together by the caller
-		return 0
-	}
-	return s.slow.Sync()
-}
+func (s *Stores) SlowSync() time.Duration { return s.slow.Sync() }

@@ -48,12 +48,8 @@ func (c *Clock) notify() {
 
 // Paused reports whether the clock is paused.
 func (c *Clock) Paused() bool {
-	if c == nil {
-		return false
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return !c.pausedAt.IsZero()
+	paused, _ := c.State()
+	return paused
 }
 
 // State reports whether the clock is paused, and returns a channel that is closed when

@@ -160,10 +160,8 @@ func (p *Power) delay() {
 	if delay <= 0 {
 		return
 	}
-	timer := time.NewTimer(delay)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(delay):
 	case <-p.off:
 	}
 }
@@ -180,8 +178,8 @@ func (d *Disk) Lose() error {
 	for _, f := range d.files {
 		err = errors.Join(err, f.revert())
 	}
-	for i := len(d.names) - 1; i >= 0; i-- {
-		err = errors.Join(err, d.names[i].undo())
+	for _, c := range slices.Backward(d.names) {
+		err = errors.Join(err, c.undo())
 	}
 	if err != nil {
 		return fmt.Errorf("discard unsynced writes: %w", err)

@@ -68,12 +68,7 @@ func (d *Disk) beginTruncate(path string) (ended func(error), err error) {
 
 // beginSync covers the writes that have ended by now.
 func (f *file) beginSync() (ended func(error)) {
-	var covered []*overwrite
-	for _, w := range f.pending {
-		if w.done {
-			covered = append(covered, w)
-		}
-	}
+	covered := slices.DeleteFunc(slices.Clone(f.pending), func(w *overwrite) bool { return !w.done })
 	return func(err error) {
 		if err == nil {
 			f.pending = slices.DeleteFunc(f.pending, func(w *overwrite) bool { return slices.Contains(covered, w) })

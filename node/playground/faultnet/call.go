@@ -55,9 +55,6 @@ func (n *Network) receiver(ctx context.Context, cc *grpc.ClientConn) string {
 		name, _, _ := strings.Cut(to[0], "@")
 		return name
 	}
-	if n.cfg.NameAt == nil {
-		return ""
-	}
 	return n.cfg.NameAt(strings.TrimPrefix(cc.Target(), "passthrough:///"))
 }
 
@@ -173,7 +170,7 @@ func (n *Network) wait(ctx context.Context, p *pending) error {
 		case <-changed:
 		}
 		var paused bool
-		if paused, changed = n.cfg.Clock.State(); paused {
+		if paused, changed = n.clock.State(); paused {
 			return status.Error(codes.DeadlineExceeded, "a message was lost")
 		}
 	}

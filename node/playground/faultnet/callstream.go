@@ -67,9 +67,7 @@ func (s *callStream) RecvMsg(reply any) error {
 // exchange sends a request, unless it is nil, and receives the response.
 func exchange(stream grpc.ClientStream, request, reply any) error {
 	if request != nil {
-		if err := stream.SendMsg(request); err != nil {
-			return stream.RecvMsg(reply) // returns the cause
-		}
+		_ = stream.SendMsg(request) // RecvMsg returns the cause of a failure
 	}
 	return stream.RecvMsg(reply)
 }

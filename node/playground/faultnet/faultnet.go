@@ -7,12 +7,12 @@ import (
 	"context"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"kv/node/clock"
-
 	"kv/proto/fault"
 )
 
@@ -24,16 +24,14 @@ type Config struct {
 	// Names returns the names of all nodes. Required.
 	Names func() []string
 	// NameAt returns the node whose Raft port has an address, "" if there is none. The calls of a
-	// node that has no cluster yet need it; without it, they are not intercepted.
+	// node that has no cluster yet need it. Required.
 	NameAt func(address string) string
-	// Clock measures the timeouts of the nodes. It is paused while messages are held. By default
-	// the network has a clock of its own.
-	Clock *clock.Clock
 }
 
 // Network has the links between the nodes. Its methods are safe for concurrent use.
 type Network struct {
-	cfg Config
+	cfg   Config
+	clock clock.Clock
 	// active is false while there are neither faults nor watches. Messages then pass at no cost.
 	active atomic.Bool
 	// ctx ends with the network; wg counts the goroutines that forward messages.
@@ -55,16 +53,13 @@ type endpoints struct{ from, to string }
 
 // New returns a network without faults. It must be closed.
 func New(cfg Config) *Network {
-	if cfg.Clock == nil {
-		cfg.Clock = new(clock.Clock)
-	}
 	n := &Network{cfg: cfg, links: make(map[endpoints]*link), watches: make(map[*Watch]bool)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
 }
 
-// Clock returns the clock that is paused while messages are held.
-func (n *Network) Clock() *clock.Clock { return n.cfg.Clock }
+// Clock returns the clock that measures the timeouts of the nodes. It is paused while messages are held.
+func (n *Network) Clock() *clock.Clock { return &n.clock }
 
 // Close ends all faults and watches, and waits for the network's goroutines. Later calls are not
 // intercepted.
@@ -123,21 +118,18 @@ func (n *Network) Reseed(seed uint64) {
 
 // faultsChanged applies the current faults to all links. n.mu is held.
 func (n *Network) faultsChanged() {
-	held := false
-	for _, f := range n.faults {
-		held = held || f.Kind == fault.Hold
-	}
+	held := slices.ContainsFunc(n.faults, func(f fault.Fault) bool { return f.Kind == fault.Hold })
 	// The clock is paused before messages are held, and resumes after they are released, so that
 	// no sender times out.
 	if held {
-		n.cfg.Clock.Pause()
+		n.clock.Pause()
 	}
 	for _, l := range n.links {
 		l.configure(n.faults)
 		n.deliverDue(l)
 	}
 	if !held {
-		n.cfg.Clock.Resume()
+		n.clock.Resume()
 	}
 	n.updateActive()
 }

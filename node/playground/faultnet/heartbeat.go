@@ -19,12 +19,12 @@ const detachedTimeout = 5 * time.Second
 // heartbeat is in flight on a link.
 func (c *call) heartbeat(ctx context.Context, req *kvv1.AppendEntriesRequest, reply *kvv1.AppendEntriesResponse) error {
 	c.beganBeforeHold = !c.n.holds(c.to, c.from)
-	paused, changed := c.n.cfg.Clock.State()
+	paused, changed := c.n.clock.State()
 	if paused && !c.detach() {
 		succeed(req, reply)
 		return nil
 	}
-	detached, cancel := c.n.cfg.Clock.WithTimeout(context.WithoutCancel(ctx), detachedTimeout)
+	detached, cancel := c.n.clock.WithTimeout(context.WithoutCancel(ctx), detachedTimeout)
 	response, done := new(kvv1.AppendEntriesResponse), make(chan error, 1)
 	if !c.n.spawn(func() {
 		defer cancel()
@@ -44,7 +44,7 @@ func (c *call) heartbeat(ctx context.Context, req *kvv1.AppendEntriesRequest, re
 			cancel()
 			return status.FromContextError(ctx.Err()).Err()
 		case <-changed:
-			paused, changed = c.n.cfg.Clock.State()
+			paused, changed = c.n.clock.State()
 		}
 	}
 	c.detach()

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // InFlight returns the messages in flight, the oldest first.
@@ -116,22 +118,16 @@ const (
 func (n *Network) Settle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxSettle)
 	defer cancel()
-	for began := time.Now(); ctx.Err() == nil; {
+	for began := time.Now(); ; {
 		n.mu.Lock()
 		last := n.lastHeld
 		n.mu.Unlock()
 		if last.Before(began) {
 			last = began
 		}
-		wait := time.Until(last.Add(quietTime))
-		if wait <= 0 {
+		left := time.Until(last.Add(quietTime))
+		if left <= 0 || !wait.Sleep(ctx, left) {
 			return
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		}
-		timer.Stop()
 	}
 }

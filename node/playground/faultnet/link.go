@@ -172,9 +172,7 @@ func (n *Network) giveUp(p *pending) {
 // end removes a message from its link. n.mu is held.
 func (n *Network) end(p *pending, state State) {
 	p.link.transmit()
-	if i := slices.Index(p.link.queue, p); i >= 0 {
-		p.link.queue = slices.Delete(p.link.queue, i, i+1)
-	}
+	p.link.queue = slices.DeleteFunc(p.link.queue, func(other *pending) bool { return other == p })
 	p.State, p.Ended = state, time.Now()
 	n.notify(p.Message)
 }

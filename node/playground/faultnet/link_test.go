@@ -62,8 +62,8 @@ func TestDelay(t *testing.T) {
 			}
 			last = m.ID
 		}
-		if last != 101 || len(times) < 20 || w.Missed() > 0 {
-			t.Errorf("the last one is %d, they took %d different times, %d were missed", last, len(times), w.Missed())
+		if last != 101 || len(times) < 20 {
+			t.Errorf("the last one is %d, they took %d different times", last, len(times))
 		}
 	})
 }
@@ -221,8 +221,8 @@ func TestWatchMissesMessages(t *testing.T) {
 	for range 3 {
 		n.send(request, true)
 	}
-	if m := <-w.C; m.ID != 1 || m.State != Waiting || w.Missed() != 5 {
-		t.Errorf("%v, missed %d", m, w.Missed())
+	if m := <-w.C; m.ID != 1 || m.State != Waiting || len(w.C) > 0 {
+		t.Errorf("%v, and %d more", m, len(w.C))
 	}
 	w.Close()
 	w.Close()

@@ -138,8 +138,26 @@ func describeBody(method string, body any) Message {
 		return describeSnapshot(m)
 	case *kvv1.InstallSnapshotResponse:
 		return Message{Kind: Snapshot, Text: snapshotOutcome(m), Term: m.GetTerm()}
+	case *kvv1.TimeoutNowRequest:
+		return Message{Kind: TimeoutNow, Text: "requests an election now"}
+	case *kvv1.TimeoutNowResponse:
+		return Message{Kind: TimeoutNow, Text: "starts an election"}
+	case *kvv1.ConfirmRequest:
+		return Message{Kind: Confirm, Text: "asks for the term", Term: m.GetTerm()}
+	case *kvv1.ConfirmResponse:
+		return Message{Kind: Confirm, Text: "reports its term", Term: m.GetTerm(), Index: m.GetLastLogIndex()}
+	case *kvv1.ReadIndexRequest:
+		return Message{Kind: ReadIndex, Text: "requests the read index"}
+	case *kvv1.ReadIndexResponse:
+		return Message{Kind: ReadIndex, Text: fmt.Sprintf("read index %d", m.GetIndex()), Index: m.GetIndex()}
+	case *kvv1.JoinRequest, *kvv1.JoinResponse:
+		return Message{Kind: Join, Text: "join"}
+	case *kvv1.RemovedRequest, *kvv1.RemovedResponse:
+		return Message{Kind: Removed, Text: "removed"}
+	case proto.Message:
+		return Message{Kind: Forwarded, Text: "forwarded " + path.Base(method)}
 	default:
-		return describeOther(method, body)
+		return Message{Kind: Forwarded, Text: "forwarded call"}
 	}
 }
 
@@ -188,30 +206,4 @@ func granted(what string, yes bool) string {
 		return what + " granted"
 	}
 	return what + " rejected"
-}
-
-// describeOther describes the messages that hashicorp/raft does not know.
-func describeOther(method string, body any) Message {
-	switch m := body.(type) {
-	case *kvv1.TimeoutNowRequest:
-		return Message{Kind: TimeoutNow, Text: "requests an election now"}
-	case *kvv1.TimeoutNowResponse:
-		return Message{Kind: TimeoutNow, Text: "starts an election"}
-	case *kvv1.ConfirmRequest:
-		return Message{Kind: Confirm, Text: "asks for the term", Term: m.GetTerm()}
-	case *kvv1.ConfirmResponse:
-		return Message{Kind: Confirm, Text: "reports its term", Term: m.GetTerm(), Index: m.GetLastLogIndex()}
-	case *kvv1.ReadIndexRequest:
-		return Message{Kind: ReadIndex, Text: "requests the read index"}
-	case *kvv1.ReadIndexResponse:
-		return Message{Kind: ReadIndex, Text: fmt.Sprintf("read index %d", m.GetIndex()), Index: m.GetIndex()}
-	case *kvv1.JoinRequest, *kvv1.JoinResponse:
-		return Message{Kind: Join, Text: "join"}
-	case *kvv1.RemovedRequest, *kvv1.RemovedResponse:
-		return Message{Kind: Removed, Text: "removed"}
-	case proto.Message:
-		return Message{Kind: Forwarded, Text: "forwarded " + path.Base(method)}
-	default:
-		return Message{Kind: Forwarded, Text: "forwarded call"}
-	}
 }

@@ -1,15 +1,12 @@
 package faultnet
 
-import "sync/atomic"
-
 // Watch receives each message when it is sent, and again when it is delivered, lost or given up;
 // see Message.State.
 type Watch struct {
 	// C is closed by Close.
-	C      <-chan Message
-	c      chan Message
-	n      *Network
-	missed atomic.Uint64
+	C <-chan Message
+	c chan Message
+	n *Network
 }
 
 // Watch starts a watch. The network never waits for a watch: when its buffer of so many messages is
@@ -28,9 +25,6 @@ func (n *Network) Watch(buffer int) *Watch {
 	return w
 }
 
-// Missed returns the number of messages that the watch has missed.
-func (w *Watch) Missed() uint64 { return w.missed.Load() }
-
 // Close ends the watch. Further calls do nothing.
 func (w *Watch) Close() {
 	w.n.mu.Lock()
@@ -48,7 +42,6 @@ func (n *Network) notify(m Message) {
 		select {
 		case w.c <- m:
 		default:
-			w.missed.Add(1)
 		}
 	}
 }

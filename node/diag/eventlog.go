@@ -3,10 +3,10 @@ package diag
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"kv/internal/words"
-
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -29,15 +29,14 @@ type EventLogConfig struct {
 func StartEventLog(cfg EventLogConfig) (stop func()) {
 	w := &writer{EventLogConfig: cfg, levels: newLevels()}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var logging sync.WaitGroup
+	logging.Go(func() {
 		w.read(ctx, true)
 		w.read(ctx, false)
-	}()
+	})
 	return func() {
 		cancel()
-		<-done
+		logging.Wait()
 	}
 }
 

@@ -134,15 +134,12 @@ func describeCommands(data []byte) (commands []*kvv1.Command, summary string) {
 	}
 	slices.SortStableFunc(kinds, func(a, b string) int { return counts[b] - counts[a] })
 	for i, kind := range kinds {
-		if kinds[i] = fmt.Sprint(counts[kind], " ", kind); counts[kind] > 1 {
-			kinds[i] += "s"
-		}
+		kinds[i] = words.Count(counts[kind], kind)
 	}
 	return batch.GetCommands(), strings.Join(kinds, ", ")
 }
 
-// describe returns what kind of command it is, as a noun whose plural ends with s, and what
-// it does.
+// describe returns what kind of command it is, as a noun for words.Count, and what it does.
 func describe(c *kvv1.Command) (kind, text string) {
 	switch op := c.GetOp().(type) {
 	case *kvv1.Command_Put:

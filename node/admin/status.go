@@ -83,9 +83,9 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	resp.Raft = m.Consensus.RaftState(resp.GetRole(), resp.GetHeader().GetTerm())
 	resp.Freshness = m.Freshness()
 	resp.StalledMs, resp.SlowSyncMs = uint64(status.Stalled.Milliseconds()), uint64(status.SlowSync.Milliseconds())
-	resp.Unreachable, resp.WantedBy = m.Consensus.Unreachable(), m.Consensus.WantedBy()
-	caller, silence := m.Consensus.WantedByMember()
-	resp.WantedByMember, resp.WantedBySilenceMs = caller, uint64(silence.Milliseconds())
+	resp.Unreachable = m.Consensus.Unreachable()
+	cluster, caller, silence := m.Consensus.WantedBy()
+	resp.WantedBy, resp.WantedByMember, resp.WantedBySilenceMs = cluster, caller, uint64(silence.Milliseconds())
 	resp.OtherClusterAt, resp.OtherClusters = m.OtherCluster(), m.OtherClusters()
 	state := m.Machine.Stats()
 	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota

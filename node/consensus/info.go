@@ -69,14 +69,9 @@ func (i *info) Connect(s Server) error {
 // Unreachable returns the members that this one has tried to connect to lately and could not.
 func (i *info) Unreachable() []*kvv1.UnreachableMember { return i.library.transport.Unreachable() }
 
-// WantedBy returns the ID of another cluster whose members take this one for one of theirs, ""
-// for none; see transport.WantedBy.
-func (i *info) WantedBy() string { return i.library.transport.WantedBy() }
-
-// WantedByMember returns which member of the cluster of WantedBy has called last, and how long ago; see
-// transport.WantedByMember.
-func (i *info) WantedByMember() (name string, silence time.Duration) {
-	return i.library.transport.WantedByMember()
+// WantedBy tells of another cluster whose members take this one for one of theirs; see transport.WantedBy.
+func (i *info) WantedBy() (cluster, caller string, silence time.Duration) {
+	return i.library.transport.WantedBy()
 }
 
 // otherVoters returns the voters but this member.

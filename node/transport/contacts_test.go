@@ -214,17 +214,18 @@ func TestCallsOfAnotherCluster(t *testing.T) {
 			other := mustOpen(t, "n1", func(c *setup) { c.ClusterID = tc.cluster })
 			_, err := other.Confirm(t.Context(), tc.to, lost.LocalAddr(), 1)
 			mustErrorIs(t, err, kverr.ErrClusterMismatch)
-			if by := lost.WantedBy(); by != tc.wantedBy || strings.Contains(log.String(), "-bootstrap") != tc.wantLogged {
+			by, _, _ := lost.WantedBy()
+			if by != tc.wantedBy || strings.Contains(log.String(), "-bootstrap") != tc.wantLogged {
 				t.Errorf("a call for %s: wanted by %q, log %q", tc.to, by, log.String())
 			}
 		}
 		time.Sleep(time.Second)
-		caller, silence := lost.WantedByMember()
+		_, caller, silence := lost.WantedBy()
 		if caller != "n1" || silence.Round(time.Second) != time.Second || !strings.Contains(log.String(), "caller=n1") {
 			t.Errorf("the caller is %q, %v ago, log %q", caller, silence, log.String())
 		}
 		time.Sleep(otherClusterMemory)
-		if caller, _ := lost.WantedByMember(); caller != "" {
+		if _, caller, _ := lost.WantedBy(); caller != "" {
 			t.Errorf("the caller %q is remembered for more than a minute", caller)
 		}
 	})
@@ -241,8 +242,8 @@ func TestTextOfAnotherClusterIsBounded(t *testing.T) {
 			strings.Repeat("é", 5000): strings.Repeat("?", 32),
 		} {
 			lost.noteOtherCluster(sent, sent+"@old", "n2@old")
-			if caller, _ := lost.WantedByMember(); caller != want || lost.WantedBy() != want {
-				t.Errorf("the caller is %q of cluster %q, want %q", caller, lost.WantedBy(), want)
+			if cluster, caller, _ := lost.WantedBy(); caller != want || cluster != want {
+				t.Errorf("the caller is %q of cluster %q, want %q", caller, cluster, want)
 			}
 		}
 	})

@@ -37,9 +37,9 @@ func (t *Transport) noteOtherCluster(cluster, from, to string) {
 	}
 	caller, _, _ := strings.Cut(from, "@")
 	call := &otherCluster{asName(cluster), asName(caller), time.Now()}
-	known := t.WantedBy() != ""
+	known, _, _ := t.WantedBy()
 	t.otherCluster.Store(call)
-	if !known {
+	if known == "" {
 		t.cfg.Logger.Error("members of another cluster take this node for one of theirs: if it lost its data and was started with -bootstrap, "+
 			"stop it, remove it from the other cluster, and start it with -join and a new data directory",
 			"name", name, "cluster", t.cfg.ClusterID, "other-cluster", call.cluster, "caller", call.caller)
@@ -54,19 +54,11 @@ func (t *Transport) noteHello(info *tls.ClientHelloInfo) {
 	}
 }
 
-// WantedBy returns the ID of another cluster whose members take this node for one of theirs, "" for none.
-func (t *Transport) WantedBy() string {
+// WantedBy returns the ID of another cluster whose members take this node for one of theirs, "" for none. It also says
+// which of them has called last, and how long ago. caller is "" if the call has got no further than the handshake.
+func (t *Transport) WantedBy() (cluster, caller string, silence time.Duration) {
 	if s := t.otherCluster.Load(); s != nil && time.Since(s.at) < otherClusterMemory {
-		return s.cluster
+		return s.cluster, s.caller, time.Since(s.at)
 	}
-	return ""
-}
-
-// WantedByMember returns which member of the cluster of WantedBy has called last, and how long ago. The name is ""
-// without such a call, and if the call has got no further than the handshake.
-func (t *Transport) WantedByMember() (name string, silence time.Duration) {
-	if s := t.otherCluster.Load(); s != nil && time.Since(s.at) < otherClusterMemory {
-		return s.caller, time.Since(s.at)
-	}
-	return "", 0
+	return "", "", 0
 }

@@ -12,12 +12,12 @@ import (
 //
 // A cluster that has both keys and further members is in use, and one forgotten node of its predecessor must not stop it.
 func CheckMistaken(r *members.Replica) error {
-	other := r.Consensus.WantedBy()
+	other, caller, _ := r.Consensus.WantedBy()
 	if other == "" || len(r.Consensus.Servers()) > 1 && r.Machine.Stats().Keys > 0 {
 		return nil
 	}
 	callers := "its members"
-	if caller, _ := r.Consensus.WantedByMember(); caller != "" {
+	if caller != "" {
 		callers += fmt.Sprintf(", such as %q", caller)
 	}
 	return kverr.ErrClusterMismatch.Withf("node %q serves no keys, because the members of another cluster, %s, take it for one of theirs: "+

@@ -12,8 +12,7 @@ import (
 // lesson is a file in its place in the course.
 type lesson struct {
 	*lessonfile.Lesson
-	number int      // from 1; 0 for a lesson from a file
-	scenes []*Scene // those of the file, as Progress has them
+	number int // from 1; 0 for a lesson from a file
 }
 
 //go:embed *.kv
@@ -40,21 +39,11 @@ func parse(file, text string) (*lesson, error) {
 	if err != nil {
 		return nil, err
 	}
-	scenes := make([]*Scene, len(l.Scenes))
-	for at, s := range l.Scenes {
-		if s == nil {
-			continue
-		}
-		scenes[at] = &Scene{Marks: []Mark{}, Show: s.Show, Hide: s.Hide, Fields: s.Fields}
-		for _, m := range s.Marks {
-			scenes[at].Marks = append(scenes[at].Marks, Mark(m))
-		}
-	}
-	return &lesson{Lesson: l, scenes: scenes}, nil
+	return &lesson{Lesson: l}, nil
 }
 
 // with returns the lesson with another form of its file.
-func (l *lesson) with(file *lessonfile.Lesson) *lesson { return &lesson{file, l.number, l.scenes} }
+func (l *lesson) with(file *lessonfile.Lesson) *lesson { return &lesson{file, l.number} }
 
 // bind parses the commands of the lesson in a session.
 func (l *lesson) bind(env *command.Env, constants lessonfile.Variables) *lesson {

@@ -40,7 +40,7 @@ type Progress struct {
 	// NextPlace is the Place of the lesson that follows, "" if there is none.
 	NextPlace string `json:"next_place"`
 	// Scene is what a picture should point out during this step, or at the end; nil for nothing. Do not change it.
-	Scene *Scene `json:"scene"`
+	Scene *lessonfile.Scene `json:"scene"`
 
 	// Remark says why the last command has not done the step, or how to return to the path of the lesson; "" for
 	// nothing.
@@ -69,32 +69,6 @@ type Choice struct {
 	Command string `json:"command"`
 }
 
-// Scene is what a picture of the cluster should point out or leave out during a step.
-type Scene struct {
-	Marks []Mark `json:"marks"`
-	// Hide names what would give a prediction away: "commit" is commitIndex and the state of entries, and "data" is the
-	// keys and values of the nodes.
-	Hide []string `json:"hide"`
-	// Fields turns on the names of figure 2 of the Raft paper, such as votedFor and nextIndex.
-	Fields bool `json:"fields"`
-	// Show has parts of the lines that the step speaks of: lines of the last answers, or of the held messages.
-	Show []string `json:"show,omitempty"`
-}
-
-// Mark connects words of a step with the log entries that meet all of its conditions.
-type Mark struct {
-	// Words occur in the explanation or the task, on one line; "" for none.
-	Words string `json:"words"`
-	// Members have the entry in their logs; empty for all.
-	Members []string `json:"members"`
-	// Key is that of a put; "" for any entry.
-	Key string `json:"key"`
-	// Term is 0 for any.
-	Term uint64 `json:"term"`
-	// Last: the entry is the last one of its log.
-	Last bool `json:"last"`
-}
-
 // ProgressOf returns the progress of a session, nil if it takes no lesson.
 func ProgressOf(s *command.State) *Progress {
 	r := command.Of[course](s).run.Load()
@@ -105,7 +79,7 @@ func ProgressOf(s *command.State) *Progress {
 	l, v := r.lesson, state.Current()
 	p := &Progress{
 		Name: l.Name, Title: l.Title, Number: l.number, Place: l.place(), Challenge: l.Challenge != nil,
-		Step: v.At + 1, Steps: len(l.Steps), Explanation: v.Explanation, Scene: l.scenes[v.At], Done: v.End,
+		Step: v.At + 1, Steps: len(l.Steps), Explanation: v.Explanation, Scene: l.Scenes[v.At], Done: v.End,
 		CanBack: v.At > 0 && l.Challenge == nil, Solved: v.Solved, Remark: v.Remark,
 		Waiting: state.Waiting(time.Now(), isPaused(r.env)),
 	}

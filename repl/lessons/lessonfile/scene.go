@@ -10,21 +10,31 @@ import (
 	"kv/repl/syntax"
 )
 
-// Scene is what `mark`, `show`, `hide` and `fields` say about a step. lessons.Scene describes its fields.
+// Scene is what a picture of the cluster should point out or leave out during a step. The directives `mark`, `show`,
+// `hide` and `fields` set it.
 type Scene struct {
-	Marks  []Mark
-	Show   []string
-	Hide   []string
-	Fields bool
+	Marks []Mark `json:"marks"`
+	// Hide names what would give a prediction away: "commit" is commitIndex and the state of entries, and "data" is the
+	// keys and values of the nodes.
+	Hide []string `json:"hide"`
+	// Fields turns on the names of figure 2 of the Raft paper, such as votedFor and nextIndex.
+	Fields bool `json:"fields"`
+	// Show has parts of the lines that the step speaks of: lines of the last answers, or of the held messages.
+	Show []string `json:"show,omitempty"`
 }
 
-// Mark is a directive `mark`. lessons.Mark describes its fields.
+// Mark connects words of a step with the log entries that meet all of its conditions.
 type Mark struct {
-	Words   string
-	Members []string
-	Key     string
-	Term    uint64
-	Last    bool
+	// Words occur in the explanation or the task, on one line; "" for none.
+	Words string `json:"words"`
+	// Members have the entry in their logs; empty for all.
+	Members []string `json:"members"`
+	// Key is that of a put; "" for any entry.
+	Key string `json:"key"`
+	// Term is 0 for any.
+	Term uint64 `json:"term"`
+	// Last: the entry is the last one of its log.
+	Last bool `json:"last"`
 }
 
 // scene returns the scene of a step, which it creates if necessary. The one after the last step is that of the end.

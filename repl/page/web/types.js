@@ -302,7 +302,7 @@ export {}
  */
 
 /**
- * @typedef {object} Scene See lessons.Scene.
+ * @typedef {object} Scene See lessonfile.Scene.
  * @property {Mark[]} marks
  * @property {string[]} hide
  * @property {boolean} fields
@@ -358,7 +358,7 @@ export {}
  */
 
 /**
- * @typedef {object} Mark See lessons.Mark.
+ * @typedef {object} Mark See lessonfile.Mark.
  * @property {string} words
  * @property {string[]} members
  * @property {string} key

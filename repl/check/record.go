@@ -2,7 +2,6 @@ package check
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"kv/client"
@@ -64,59 +63,28 @@ func (p *Pending) wrote(h client.Header, absent bool, err error) {
 // records nothing.
 type PendingTxn struct{ parts []*Pending }
 
-// ErrTxn reports a transaction that cannot be recorded.
-var ErrTxn = errors.New("cannot record this transaction")
-
-// BeginTxn records that a client begins a transaction. It must get or put each key once, depend
-// on nothing but revisions of those keys (client.ModRevisionIs), and otherwise get the same keys
-// in the same order. Otherwise the error is ErrTxn.
-func (h *History) BeginTxn(clientID int, t client.Txn) (*PendingTxn, error) {
+// BeginTxn records that a client begins a transaction. The transaction must get or put each key once, depend on nothing
+// but revisions of those keys (client.ModRevisionIs), and otherwise get the same keys in the same order.
+func (h *History) BeginTxn(clientID int, t client.Txn) *PendingTxn {
 	if h == nil {
-		return nil, nil
+		return nil
 	}
-	ops, err := partsOf(t)
-	if err != nil {
-		return nil, err
-	}
-	for i := range ops {
-		ops[i].Client = clientID
-	}
-	return &PendingTxn{h.begin(ops)}, nil
-}
-
-// partsOf returns an operation for each key of a transaction.
-func partsOf(t client.Txn) ([]Operation, error) {
-	if len(t.Then) != len(t.Else) {
-		return nil, fmt.Errorf("%w: Then and Else differ in length", ErrTxn)
-	}
-	txn, ops, position := &Txn{Parts: len(t.Then)}, make([]Operation, len(t.Then)), map[string]int{}
-	for i, op := range t.Then {
-		o := Operation{Kind: Get, Key: op.Key, Txn: txn}
-		if op.Kind == client.KindPut {
+	txn := &Txn{Parts: len(t.Then)}
+	var ops []Operation
+	for _, op := range t.Then {
+		o := Operation{Client: clientID, Kind: Get, Key: op.Key, Txn: txn}
+		if i := slices.IndexFunc(t.If, func(c client.Compare) bool { return c.Key == op.Key }); i >= 0 {
+			o.Compared, o.Expect = true, t.If[i].Number
+		}
+		switch {
+		case op.Kind == client.KindPut && o.Compared:
+			o.Kind, o.Value = CAS, shorten(op.Value)
+		case op.Kind == client.KindPut:
 			o.Kind, o.Value = Put, shorten(op.Value)
 		}
-		if e := t.Else[i]; op.Kind != client.KindPut && op.Kind != client.KindGet || e.Kind != client.KindGet || e.Key != op.Key {
-			return nil, fmt.Errorf("%w: operation %d is no put or get with a get of the same key in Else", ErrTxn, i+1)
-		}
-		if op.KeepValue {
-			return nil, fmt.Errorf("%w: operation %d puts an unknown value", ErrTxn, i+1)
-		}
-		ops[i], position[op.Key] = o, i
+		ops = append(ops, o)
 	}
-	if len(position) < len(ops) {
-		return nil, fmt.Errorf("%w: it has a key twice", ErrTxn)
-	}
-	for _, c := range t.If {
-		i, ok := position[c.Key]
-		if !ok || c.Range != nil || c.Field != client.FieldModRevision || c.Relation != client.Equal {
-			return nil, fmt.Errorf("%w: it depends on more than revisions of its keys", ErrTxn)
-		}
-		o := &ops[i]
-		if o.Compared, o.Expect = true, c.Number; o.Kind == Put {
-			o.Kind = CAS
-		}
-	}
-	return ops, nil
+	return &PendingTxn{h.begin(ops)}
 }
 
 // End records the result of the transaction.

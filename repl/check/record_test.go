@@ -1,7 +1,6 @@
 package check
 
 import (
-	"errors"
 	"io"
 	"slices"
 	"testing"
@@ -10,30 +9,13 @@ import (
 	"kv/client"
 )
 
-func TestTransactionsThatCannotBeRecorded(t *testing.T) {
+func TestNilHistoryRecordsNoTransaction(t *testing.T) {
 	t.Parallel()
-	get, put := client.OpGet("a"), client.OpPut("a", nil)
-	for name, txn := range map[string]client.Txn{
-		"no else":       {Then: []client.Op{put}},
-		"other key":     {Then: []client.Op{put}, Else: []client.Op{client.OpGet("b")}},
-		"delete":        {Then: []client.Op{client.OpDelete("a")}, Else: []client.Op{get}},
-		"write in else": {Then: []client.Op{put}, Else: []client.Op{put}},
-		"key twice":     {Then: []client.Op{put, get}, Else: []client.Op{get, get}},
-		"value":         {If: []client.Compare{client.ValueIs("a", nil)}, Then: []client.Op{put}, Else: []client.Op{get}},
-		"foreign key":   {If: []client.Compare{client.Absent("b")}, Then: []client.Op{put}, Else: []client.Op{get}},
-	} {
-		h := NewHistory(0)
-		if _, err := h.BeginTxn(1, txn); !errors.Is(err, ErrTxn) {
-			t.Errorf("%s: %v", name, err)
-		}
-		if held := h.Size(); held != 0 {
-			t.Errorf("%s: %d operations are held", name, held)
-		}
-	}
 	var none *History
-	p, err := none.BeginTxn(1, client.Txn{})
-	if p.End(client.TxnResult{}, nil); err != nil {
-		t.Error(err)
+	p := none.BeginTxn(1, client.Txn{})
+	p.End(client.TxnResult{}, nil)
+	if p != nil {
+		t.Errorf("recorded %v", p)
 	}
 }
 

@@ -191,10 +191,7 @@ func (k *kv) transact(ctx context.Context, c *client.Client, op Op) (missed bool
 			t.Then = append(t.Then, client.OpGet(key))
 		}
 	}
-	pending, err := k.history.BeginTxn(op.Client+1, t)
-	if err != nil {
-		return false, err
-	}
+	pending := k.history.BeginTxn(op.Client+1, t)
 	r, err := c.Txn(ctx, t)
 	pending.End(r, err)
 	for i, result := range r.Results {

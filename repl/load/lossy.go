@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"kv/internal/wait"
+
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -22,14 +24,10 @@ func LoseAnswers(lose func() (after time.Duration, lost bool)) []grpc.DialOption
 		if !lost {
 			return nil
 		}
-		timer := time.NewTimer(after)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			return status.Error(codes.Unavailable, "the connection broke before the answer arrived")
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, after) {
 			return status.FromContextError(ctx.Err()).Err()
 		}
+		return status.Error(codes.Unavailable, "the connection broke before the answer arrived")
 	}
 	return []grpc.DialOption{
 		grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {

@@ -101,7 +101,7 @@ func (l *Line) quotedProgram() (line string, given bool) {
 		program := command.ShellLine(words[from:to])
 		fixed := slices.Concat(words[len(strings.Fields(l.Command.Name)):from], []string{program}, words[to:])
 		if _, _, err := l.Command.Parse(fixed, l.Common); err == nil {
-			return st.Text[:spanOf(st, from).from] + l.spell(program) + st.Text[spanOf(st, to-1).to:], true
+			return st.Text[:st.Words[from].At] + l.spell(program) + st.Text[st.Words[to-1].End:], true
 		}
 	}
 	return "", true

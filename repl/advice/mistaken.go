@@ -59,11 +59,11 @@ func (l *Line) checkOverwrite() error {
 	if here := l.expects(l.Statement, i); here != "" && here != first { // another form, in which a word comes before it
 		return nil
 	}
-	name, what, at := l.Args[0], strings.ToLower(first), spanOf(l.Statement, i)
+	name, what, w := l.Args[0], strings.ToLower(first), l.Words[i]
 	text := "`" + name + "` is the name of the " + what + " to write here, not a command, so nothing was written."
 	switch {
 	case isCommand && command.ParseSignature(other.Args)[0].Name == command.File:
-		text += " To run " + other.Name + ", write" + l.suggest(other.Name+l.Text[at.to:]) + "\n"
+		text += " To run " + other.Name + ", write" + l.suggest(other.Name+l.Text[w.End:]) + "\n"
 	case isVerb:
 		text += " See `help " + l.Command.Name + "`. "
 	default:
@@ -74,7 +74,7 @@ func (l *Line) checkOverwrite() error {
 			text += more + " "
 		}
 	}
-	line := l.Text[:at.from] + "'" + name + "'" + l.Text[at.to:]
+	line := l.Text[:w.At] + "'" + name + "'" + l.Text[w.End:]
 	if l.Single { // the shell of the system removes quotes
 		line = l.literally()
 	}
@@ -102,10 +102,10 @@ func (l *Line) withoutStars() (line string, ok bool) {
 	for i := min(arguments(st), mostWords) - 1; i > 0 && !l.Command.Wraps(); i-- { // backwards, so that spans hold
 		w := st.Words[i]
 		prefix := strings.TrimRight(w.Text, "*")
-		if prefix == w.Text || strings.ContainsAny(prefix, "*?") || hasVariables(w) || l.isAfterDashes(i) {
+		if prefix == w.Text || strings.ContainsAny(prefix, "*?") || w.Variables() != nil || l.isAfterDashes(i) {
 			continue
 		}
-		at, word := spanOf(st, i), syntax.Quote(prefix)
+		word := syntax.Quote(prefix)
 		switch name := l.expects(st, i); {
 		case name == command.Key && l.Flags != nil && l.Flags.Lookup("prefix") != nil:
 			if !command.Given(l.Flags, "prefix") {
@@ -114,7 +114,7 @@ func (l *Line) withoutStars() (line string, ok bool) {
 		case name != command.Prefix:
 			continue
 		}
-		line, ok = line[:at.from]+word+line[at.to:], true
+		line, ok = line[:w.At]+word+line[w.End:], true
 	}
 	return line, ok
 }

@@ -92,7 +92,7 @@ func rewrite(st syntax.Statement, n int, replace func(w syntax.Word, written str
 	end := 0
 	for _, w := range st.Words[:n] {
 		b.WriteString(st.Text[end:w.At])
-		end = w.At + w.Size
+		end = w.End
 		b.WriteString(replace(w, st.Text[w.At:end]))
 	}
 	return b.String() + st.Text[end:]
@@ -117,15 +117,6 @@ func (l *Line) mendBlock() (first syntax.Loss, meant, asIs string) {
 	return first, with(allMeant), with(allAsIs)
 }
 
-// span is a part of the text of a statement.
-type span struct{ from, to int }
-
-// spanOf returns where a word stands in its statement.
-func spanOf(st syntax.Statement, i int) span {
-	from := st.Words[i].At
-	return span{from, from + st.Words[i].Size}
-}
-
 // arguments returns how many words of a statement stand before the text for another program.
 func arguments(st syntax.Statement) int {
 	if i := slices.IndexFunc(st.Words, func(w syntax.Word) bool { return w.Operator && w.Text[0] == '|' }); i >= 0 {
@@ -134,16 +125,11 @@ func arguments(st syntax.Statement) int {
 	return len(st.Words)
 }
 
-func hasVariables(w syntax.Word) bool {
-	_, err := w.Expand(func(string) (string, error) { return "", errors.ErrUnsupported })
-	return err != nil
-}
-
 // spell returns the word that keeps all characters of a text. Its variables stay variables if all of them are set.
 func (l *Line) spell(text string) string {
 	quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 	statements, err := syntax.Parse(quoted)
-	if err != nil || !hasVariables(statements[0].Words[0]) {
+	if err != nil || statements[0].Words[0].Variables() == nil {
 		return syntax.Quote(text)
 	}
 	if _, unset := statements[0].Words[0].Expand(l.Env.Value); unset != nil {

@@ -21,12 +21,8 @@ var plainWord = words.Regexp(`^([\pL\pN_./:@%+=,][-\pL\pM\pN_./:@%+=,’]*|-\d+(
 func isPlainWord(text string) bool { return plainWord.MatchString(text) }
 
 // hasUnsafeAnswer reports whether a variable in a word has an answer that is not one plain word.
-func (s *Session) hasUnsafeAnswer(w syntax.Word) (has bool) {
-	_, _ = w.Expand(func(name string) (string, error) { // this function returns no error
-		has = has || s.originOf(name).unsafe
-		return "", nil
-	})
-	return has
+func (s *Session) hasUnsafeAnswer(w syntax.Word) bool {
+	return slices.ContainsFunc(w.Variables(), func(name string) bool { return s.originOf(name).unsafe })
 }
 
 // checkCode refuses such a word where a command reads it as code. words follow the name of the command in a statement,
@@ -37,9 +33,9 @@ func (s *Session) checkCode(st syntax.Statement, words []syntax.Word, texts []st
 			continue
 		}
 		text := fmt.Sprintf("%s has the answer of a command, which is not one plain word and would run as code",
-			st.Text[w.At:w.At+w.Size])
+			st.Text[w.At:w.End])
 		if code := s.withVariables(w); !strings.HasPrefix(code, `"$`) { // otherwise the answer is the command itself
-			text += ". To pass it as text, write\n  " + st.Text[:w.At] + syntax.Quote(code) + st.Text[w.At+w.Size:]
+			text += ". To pass it as text, write\n  " + st.Text[:w.At] + syntax.Quote(code) + st.Text[w.End:]
 		}
 		return &syntax.Error{Text: text}
 	}

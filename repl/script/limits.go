@@ -18,11 +18,10 @@ func (s *Session) checkLimits(all ...syntax.Statement) error {
 	size := 0
 	for _, st := range all {
 		for _, w := range st.Words {
-			_, _ = w.Expand(func(name string) (string, error) { // this function returns no error
+			for _, name := range w.Variables() {
 				value, _ := s.Value(name) // the command reports the error
 				size += len(value)
-				return "", nil
-			})
+			}
 		}
 	}
 	switch {

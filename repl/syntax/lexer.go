@@ -15,8 +15,7 @@ type Lexer struct {
 	at    int    // how much of text was read; the rest waits for the next piece
 	lines int    // before text
 
-	words   []Word // of the statement that has begun; their At counts from text
-	end     int    // where the last of them ends in text
+	words   []Word // of the statement that has begun; their At and End count from text
 	piped   bool   // one of them begins with the operator |
 	inWord  bool   // another word has begun, though it may be empty, as in ''
 	word    Word
@@ -220,22 +219,23 @@ func (l *Lexer) endWord() {
 		return
 	}
 	written := l.text[l.word.At:l.at]
-	l.word.Text, l.word.Size = string(l.buffer), len(written)
+	l.word.Text, l.word.End = string(l.buffer), l.at
 	l.word.Literal = len(l.word.variables) > 0 || string(written) != l.word.Text
 	l.word.Operator = operator(written[0])
 	l.word.Loss = l.doubts.loss(string(written), l.words)
 	l.piped = l.piped || written[0] == '|'
-	l.words, l.end, l.inWord, l.buffer = append(l.words, l.word), l.at, false, l.buffer[:0]
+	l.words, l.inWord, l.buffer = append(l.words, l.word), false, l.buffer[:0]
 }
 
 // endStatement appends the statement that was read to done, unless it has no words.
 func (l *Lexer) endStatement(done []Statement) []Statement {
 	if len(l.words) > 0 {
-		begin := l.words[0].At
+		begin, end := l.words[0].At, l.words[len(l.words)-1].End
 		for i := range l.words {
 			l.words[i].At -= begin
+			l.words[i].End -= begin
 		}
-		done = append(done, Statement{Words: l.words, Text: string(l.text[begin:l.end]), Line: l.line(begin)})
+		done = append(done, Statement{Words: l.words, Text: string(l.text[begin:end]), Line: l.line(begin)})
 	}
 	l.lines = l.line(l.at) - 1
 	l.text, l.at, l.words, l.piped = l.text[l.at:], 0, nil, false

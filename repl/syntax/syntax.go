@@ -30,8 +30,8 @@ type Word struct {
 	// Operator: the word begins with an unquoted `|` or `>`. The command decides whether that means
 	// something.
 	Operator bool
-	// At is where the word begins in Statement.Text, and Size is how many bytes it has there.
-	At, Size int
+	// At and End are where the word begins and ends in Statement.Text.
+	At, End int
 
 	variables []variable
 }
@@ -88,6 +88,14 @@ func Texts(words []Word) []string {
 
 // Keyword reports whether the word is a word of the language, written without quotes.
 func (w Word) Keyword(text string) bool { return !w.Literal && w.Text == text }
+
+// Variables returns the names of the variables in a word.
+func (w Word) Variables() (names []string) {
+	for _, v := range w.variables {
+		names = append(names, v.name)
+	}
+	return names
+}
 
 // Expand returns the text of a word with the values of its variables. The error is that of value.
 func (w Word) Expand(value func(name string) (string, error)) (string, error) {

@@ -51,6 +51,14 @@ func Count[N ~int | ~uint64 | ~uint32](n N, noun string) string {
 	}
 }
 
+// Shorten returns a text, or its first characters and "…" if it has more than so many.
+func Shorten(text string, most int) string {
+	if runes := []rune(text); len(runes) > most {
+		return string(runes[:most]) + "…"
+	}
+	return text
+}
+
 // List lists names as a sentence does: "n1, n2 and n3".
 func List(names []string) string {
 	if n := len(names); n > 1 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -139,10 +140,4 @@ func (l *Line) spell(text string) string {
 }
 
 // suggestion returns a line to type, as the end of a message. A long one is cut.
-func suggestion(line string) string {
-	const most = 500
-	if runes := []rune(line); len(runes) > most {
-		line = string(runes[:most]) + "…"
-	}
-	return "\n  " + line
-}
+func suggestion(line string) string { return "\n  " + words.Shorten(line, 500) }

@@ -92,10 +92,4 @@ func badLogs(format string, args ...any) error {
 }
 
 // quoteShort quotes the beginning of a text.
-func quoteShort(text string) string {
-	const most = 24
-	if runes := []rune(text); len(runes) > most {
-		text = string(runes[:most]) + "…"
-	}
-	return strconv.Quote(text)
-}
+func quoteShort(text string) string { return strconv.Quote(words.Shorten(text, 24)) }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/keyspace"
 )
@@ -199,8 +200,5 @@ func readOwn(ctx context.Context, c *client.Client, member, key string) (ownValu
 // shorten returns the beginning of a text, without bytes that are not UTF-8.
 func shorten(text string) string {
 	const most = 60
-	if text = strings.ToValidUTF8(text[:min(len(text), 4*most)], "\ufffd"); len([]rune(text)) > most {
-		text = string([]rune(text)[:most]) + "…"
-	}
-	return text
+	return words.Shorten(strings.ToValidUTF8(text[:min(len(text), 4*most)], "\ufffd"), most)
 }

@@ -123,10 +123,7 @@ func unmet(e *Expectation, member, found string, err error) error {
 	if err != nil {
 		found = "error: " + print.Describe(err).Error
 	}
-	const most = 1000
-	if runes := []rune(found); len(runes) > most {
-		found = string(runes[:most]) + "…"
-	}
+	found = words.Shorten(found, 1000)
 	if strings.Contains(found, "\n") {
 		found = "\n" + found
 	}

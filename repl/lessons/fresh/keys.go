@@ -144,10 +144,7 @@ func (k *Owners) UsersKeys(ctx context.Context, env *command.Env, ranges ...clie
 func NameKeys(keys []string) string {
 	var names []string
 	for _, key := range keys[:min(len(keys), keysNamed)] {
-		if runes := []rune(key); len(runes) > keyRunes {
-			key = string(runes[:keyRunes]) + "…"
-		}
-		names = append(names, print.Visible(syntax.Quote(key)))
+		names = append(names, print.Visible(syntax.Quote(words.Shorten(key, keyRunes))))
 	}
 	if len(keys) > keysNamed {
 		names = append(names, "…")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -107,8 +108,6 @@ const codeRunes = 60
 
 // Code returns a text between backticks, on one line and at most codeRunes long.
 func Code(text string) string {
-	if runes := []rune(text); len(runes) > codeRunes {
-		text = string(runes[:codeRunes]) + "…"
-	}
+	text = words.Shorten(text, codeRunes)
 	return "`" + print.Visible(strings.NewReplacer("`", "'", "\n", " ").Replace(text)) + "`"
 }

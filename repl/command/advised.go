@@ -64,7 +64,7 @@ func KVLine(args ...string) string {
 func NameFirst[W any](t Table, words []W, texts []string, common func(*flag.FlagSet)) []W {
 	shared, _ := new(Command).flags(common)
 	var name []int
-	for _, c := range t.withHidden() {
+	for _, c := range t.WithHidden() {
 		for _, text := range append([]string{c.Name}, c.Aliases...) {
 			parts := strings.Fields(text)
 			if !slices.ContainsFunc(texts, func(w string) bool { return strings.EqualFold(w, parts[0]) }) {

@@ -160,7 +160,9 @@ func Of[T any](s *State) *T {
 
 // All returns the session's values that implement an interface, in order of their creation.
 func All[T any](s *State) (all []T) {
-	for _, v := range s.all() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, v := range s.values {
 		if v, ok := v.(T); ok {
 			all = append(all, v)
 		}
@@ -195,20 +197,12 @@ func (s *State) Expand(word string) string {
 
 // Close ends what the commands left running, the newest first. Later commands begin with new values in their place.
 func (s *State) Close() {
-	for _, v := range slices.Backward(s.all()) {
-		if running, ok := v.(Closer); ok {
-			running.Close()
-			s.mu.Lock()
-			s.values = slices.DeleteFunc(s.values, func(other any) bool { return other == v })
-			s.mu.Unlock()
-		}
+	for _, running := range slices.Backward(All[Closer](s)) {
+		running.Close()
+		s.mu.Lock()
+		s.values = slices.DeleteFunc(s.values, func(other any) bool { return other == running })
+		s.mu.Unlock()
 	}
-}
-
-func (s *State) all() []any {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.values)
 }
 
 // FailedWrite is a command that writes and failed.

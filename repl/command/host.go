@@ -137,8 +137,7 @@ func (h *Host) Paths(part string) []string {
 
 // plain leaves the name of the system call out of an error.
 func plain(err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("%s: %w", path.Path, path.Err)
 	}
 	return err

@@ -49,8 +49,7 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, pa
 		call.Args = slices.Clone(call.Args) // they may be the caller's words
 		err = c.resolvePaths(call.Args)
 	}
-	var usage *UsageError
-	if errors.As(err, &usage) {
+	if usage, ok := errors.AsType[*UsageError](err); ok {
 		if usage.unknownFlag != "" && usage.Command == nil { // a Translation may have let another command answer
 			c.adviseOnFlag(usage, f, words)
 		}

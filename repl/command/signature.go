@@ -92,11 +92,6 @@ func (s Signature) Wraps() bool {
 // beginsCommand reports whether the argument is the first word of a command, which further arguments continue.
 func (p Param) beginsCommand() bool { return p.Name == CommandParam && !strings.HasSuffix(p.word, "]") }
 
-// Offers reports whether a keyword is a choice for one of the arguments.
-func (s Signature) Offers(keyword string) bool {
-	return slices.ContainsFunc(s, func(p Param) bool { return slices.Contains(Choices(p.Name), keyword) })
-}
-
 // Choices returns the keywords in a name such as RATE|stop, which are typed as they are.
 func Choices(name string) []string {
 	if !strings.Contains(name, bar) {

@@ -29,9 +29,6 @@ func TestParseSignature(t *testing.T) {
 	if p := ParseSignature("FILE [KEY…]")[1]; p.Name != Key || !p.Optional || !p.Repeated {
 		t.Errorf("[KEY…] is %+v", p)
 	}
-	if s := ParseSignature("[MEMBER|@all]"); !s.Offers("@all") || s.Offers(Member) {
-		t.Errorf("[MEMBER|@all] offers %q", Choices(s[0].Name))
-	}
 }
 
 // FuzzParse: the usage shows a signature as it was declared, and no name keeps a mark of the grammar at its ends.

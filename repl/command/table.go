@@ -31,10 +31,11 @@ type Group struct {
 
 // All returns the commands of all groups, except the hidden ones.
 func (t Table) All() []*Command {
-	return slices.DeleteFunc(t.withHidden(), func(c *Command) bool { return c.Hidden })
+	return slices.DeleteFunc(t.WithHidden(), func(c *Command) bool { return c.Hidden })
 }
 
-func (t Table) withHidden() []*Command {
+// WithHidden returns the commands of all groups.
+func (t Table) WithHidden() []*Command {
 	var all []*Command
 	for _, g := range t {
 		all = append(all, g.Commands...)
@@ -68,7 +69,7 @@ func (t Table) Find(words []string) (c *Command, n int, err error) {
 
 // named returns the command with the longest name that words begin with, nil if there is none.
 func (t Table) named(words []string, equal func(a, b string) bool) (*Command, int) {
-	all := t.withHidden()
+	all := t.WithHidden()
 	for n := min(2, len(words)); n > 0; n-- {
 		typed := strings.Join(words[:n], " ")
 		is := func(name string) bool { return equal(name, typed) }

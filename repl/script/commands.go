@@ -11,6 +11,7 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/internal/wait"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -122,11 +123,7 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 	if !isCommand {
 		text = "echo -- " + text
 	}
-	answer, err := s.Ask(ctx, text)
-	if err != nil {
-		return nil, err
-	}
-	value, err := new(call).render(answer)
+	value, err := s.plain(ctx, text)
 	if err != nil {
 		return nil, err
 	}
@@ -180,10 +177,8 @@ func (s *Session) every(f *flag.FlagSet) command.Run {
 				if !yield(answer, err) || last {
 					return
 				}
-				select {
-				case <-ctx.Done():
+				if !wait.Sleep(ctx, max(pause, time.Microsecond)) { // in a browser tab, time passes only during a wait
 					return
-				case <-time.After(max(pause, time.Microsecond)): // in a browser tab, time passes only during a wait
 				}
 			}
 		}), nil

@@ -26,8 +26,6 @@ func (s *Session) address(env *command.Env, e *Expectation) error {
 	case e.Address == "" && err == nil && addressable && !slices.Contains(c.args, "@all"):
 		e.Command, e.Address = st.Text[:last.At], "@all"
 	case e.Address == "" || addressable || c.Command == nil:
-	case command.ParseSignature(c.Args).Offers("@all"): // the command compares the members itself
-		e.Command, e.Address = e.Command+" "+e.Address, ""
 	default:
 		return command.Misuse("%s does not work with %s", c.Name, e.Address)
 	}

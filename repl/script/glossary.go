@@ -25,16 +25,16 @@ type Term struct {
 	also string // other words that it explains, separated by commas
 }
 
-// findTerm returns a word. Letter case, the plural and what separates its parts do not matter: "commit index" is
-// commitIndex.
-func findTerm(name string) (Term, bool) {
+// findTerm returns the page of a word, or nil. Letter case, the plural and what separates its parts do not matter:
+// "commit index" is commitIndex.
+func findTerm(name string) print.Drawer {
 	matches := func(known string) bool { return known != "" && bare(known) == bare(name) }
 	for _, w := range glossary {
 		if matches(w.Name) || slices.ContainsFunc(strings.Split(w.also, ","), matches) {
-			return w, true
+			return w
 		}
 	}
-	return Term{}, false
+	return nil
 }
 
 var separators = strings.NewReplacer(" ", "", "-", "", "_", "")

@@ -53,11 +53,7 @@ func (s *Session) offered() command.Table {
 	if s.block.Load() == nil {
 		return s.table
 	}
-	var usual []*command.Command
-	for _, g := range s.table {
-		usual = append(usual, g.Commands...)
-	}
-	usual = slices.DeleteFunc(usual, func(c *command.Command) bool { return c.InTransaction == 0 })
+	usual := slices.DeleteFunc(s.table.WithHidden(), func(c *command.Command) bool { return c.InTransaction == 0 })
 	return append(slices.Clone(blockWords), command.Group{Commands: usual})
 }
 

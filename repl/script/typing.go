@@ -109,11 +109,9 @@ func (s *Session) unknownName(words []syntax.Word, unfinished bool) []syntax.Wor
 // beginsName reports whether a text is the beginning of a name under which a command can run.
 func (s *Session) beginsName(text string) bool {
 	names := []string{"kv", "./kv"} // see withoutKV
-	for _, g := range s.offered() {
-		for _, c := range g.Commands {
-			if !s.lacksPlayground(c) {
-				names = append(append(names, c.Name), c.Aliases...)
-			}
+	for _, c := range s.offered().WithHidden() {
+		if !s.lacksPlayground(c) {
+			names = append(append(names, c.Name), c.Aliases...)
 		}
 	}
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name+" ", text) })

@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -51,9 +52,7 @@ func followEvents(ctx context.Context, c *client.Client, member string, since ti
 		}
 		members = all.Names()
 	}
-	if since == 0 {
-		since = backlog
-	}
+	since = cmp.Or(since, backlog)
 	return print.Live[event](func(yield func(event, error) bool) {
 		follow(ctx, c, members, member == "", since, func(e client.Event) bool { return yield(eventOf(e), nil) })
 	}), nil

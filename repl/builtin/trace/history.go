@@ -187,7 +187,7 @@ func (h *history) add(e client.Event) {
 		h.rivaled[e.Term] = true
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
 		h.forgetful = h.forgetful || (e.Fault != nil && e.Fault.About == fault.AboutDisk)
-		if e.Fault != nil && e.Fault.Kind == fault.Pause {
+		if isPause(e) {
 			h.addPause(e.Fault.Node, e.Time, e.Kind == kvv1.Event_KIND_FAULT_BEGAN)
 		}
 	}

@@ -36,7 +36,7 @@ var showLog = &command.Command{
 	},
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if len(args) == 0 {
-			return compareLogs(ctx, env.Client, 0)
+			return compareLogs(ctx, env.Client)
 		}
 		r := &kvv1.LogEntriesRequest{Limit: newestEntries, Details: true}
 		for i, bound := range []*uint64{&r.From, &r.To} {
@@ -159,8 +159,6 @@ type memberLog struct {
 	Match       []match `json:"match" csv:"10"` // of the followers, if the member leads
 	// Damage is what lies have done to the cluster. Only the log that the others are compared with has it.
 	Damage []event `json:"damage,omitempty" csv:"-" head:"-"`
-
-	until uint64 // the index after which Entries are left out; 0 for none
 }
 
 // reported replaces the numbers of a memberLog if the member has answered, so that 0 is not taken for null.
@@ -179,20 +177,19 @@ type match struct {
 	Member string `json:"member"`
 }
 
-// compareLogs reads the ends of all logs, or their entries up to an index if until is not 0.
-func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, error) {
+// compareLogs reads the ends of all logs.
+func compareLogs(ctx context.Context, c *client.Client) (any, error) {
 	members, err := c.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
 	c.Resolve(ctx)
 	answers := command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*kvv1.LogEntriesResponse, error) {
-		return c.Log(ctx, member, &kvv1.LogEntriesRequest{To: until, Limit: compared, Details: true})
+		return c.Log(ctx, member, &kvv1.LogEntriesRequest{Limit: compared, Details: true})
 	})
 	logs := make(logs, len(answers))
 	for i, a := range answers {
-		logs[i] = logOf(a.Member, a.Value)
-		logs[i].until, err = until, a.Err
+		logs[i], err = logOf(a.Member, a.Value), a.Err
 	}
 	if logs.leader() == nil {
 		return nil, err

@@ -108,7 +108,7 @@ func (l logs) grid(leader *memberLog, width int) *logGrid {
 	g := &logGrid{leader: leader, legend: []string{"Each number is the term of an entry"}}
 	last, highest := uint64(0), uint64(0)
 	for _, m := range l {
-		last = max(last, min(m.Last, cmp.Or(m.until, m.Last)))
+		last = max(last, m.Last)
 		for _, e := range m.Entries {
 			highest = max(highest, e.Term)
 		}

@@ -227,37 +227,32 @@ func lineOf(e client.Event) (l Line, ok bool) {
 	switch e.Kind {
 	case kvv1.Event_KIND_TWO_LEADERS, kvv1.Event_KIND_COMMITTED_LOST, kvv1.Event_KIND_DIVERGED:
 		l.Important = true
-		return l, true
 	case kvv1.Event_KIND_ROLE:
 		if e.Role == client.RoleLeader {
 			l.elected, l.Important = e.Term, true
 		}
 		l.attempt = e.Role == client.RoleCandidate
-		return l, true
 	case kvv1.Event_KIND_QUORUM_LOST:
 		l.Important, l.lostIn = true, e.Term
-		return l, true
 	case kvv1.Event_KIND_QUORUM_REGAINED, kvv1.Event_KIND_ACTION:
 		if e.Action == kvv1.Event_ACTION_ELECT { // in slow motion, nobody has told it
 			l.Text = "The election timer of " + e.Peer + " ran out."
 		}
 		l.Important = true
-		return l, true
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
 		l.Text, l.Fault = strings.ToUpper(l.Text[:1])+l.Text[1:], true
-		return l, true
 	case kvv1.Event_KIND_WRITE_FAILED:
 		l.failed, e.Count = max(e.Count, 1), 1
 		l.failure = sentence(e)
 		l.retried = e.Err != nil && !errors.Is(e.Err, kverr.ErrQuota) && !errors.Is(e.Err, kverr.ErrOverloaded)
-		return l, true
 	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_PEER_LOST,
 		kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_SNAPSHOT_TAKEN, kvv1.Event_KIND_SNAPSHOT_INSTALLED, kvv1.Event_KIND_MEMBER_JOINED,
 		kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_TRANSFER_REQUESTED,
 		kvv1.Event_KIND_OVERWRITTEN:
-		return l, true
+	default: // votes, and which leader a member follows
+		return l, false
 	}
-	return l, false // votes, and which leader a member follows
+	return l, true
 }
 
 // Lines returns the newest lines, the oldest first. Attempts to write that failed for want of a leader are among them

@@ -9,7 +9,6 @@ import (
 
 	"kv/client"
 	"kv/internal/quorum"
-	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
@@ -372,7 +371,7 @@ func ending(e client.Event, leader string) string {
 	switch {
 	case takesDown(e) && e.Peer == leader:
 		return verbPhrase(e)
-	case e.Kind == kvv1.Event_KIND_FAULT_BEGAN && e.Fault != nil && e.Fault.Kind == fault.Pause && e.Fault.Node == leader:
+	case e.Kind == kvv1.Event_KIND_FAULT_BEGAN && isPause(e) && e.Fault.Node == leader:
 		return "was paused"
 	case e.Kind == kvv1.Event_KIND_DIVERGED && e.Peer == leader:
 		return "stopped to protect its data"

@@ -52,6 +52,28 @@ var rewrite = flag.Bool("rewrite", false, "accept the output of the transcripts"
 // as `# 3 nodes` says. It runs in virtual time, unless the first line is `# real time: REASON`. The variable $dir is an
 // empty directory. If the first line ends with ", on Unix", Windows skips the file.
 func Run(t *testing.T, table command.Table) {
+	forEachFile(t, func(t *testing.T, file, want string) {
+		head, nodes, run := headOf(want), 1, testsched.Virtual
+		if onWindows && strings.HasSuffix(head, ", on Unix\n") {
+			t.Skip(strings.TrimSpace(head))
+		}
+		_, _ = fmt.Sscanf(head, "# %d nodes", &nodes) // any other head leaves one
+		if strings.HasPrefix(head, "# real time: ") {
+			run = func(t *testing.T, test func(*testing.T)) { test(t) }
+		}
+		run(t, func(t *testing.T) {
+			got := play(t, Start(t, table, nodes), want)
+			if !*rewrite {
+				compare(t, file, got, want)
+			} else if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		})
+	})
+}
+
+// forEachFile runs a parallel test with the text of each transcript.
+func forEachFile(t *testing.T, test func(t *testing.T, file, text string)) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)
@@ -59,32 +81,11 @@ func Run(t *testing.T, table command.Table) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
-			want, err := os.ReadFile(file)
+			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			head, nodes, run := headOf(string(want)), 1, testsched.Virtual
-			if onWindows && strings.HasSuffix(head, ", on Unix\n") {
-				t.Skip(strings.TrimSpace(head))
-			}
-			_, _ = fmt.Sscanf(head, "# %d nodes", &nodes) // any other head leaves one
-			if strings.HasPrefix(head, "# real time: ") {
-				run = func(t *testing.T, test func(*testing.T)) { test(t) }
-			}
-			run(t, func(t *testing.T) {
-				s := Start(t, table, nodes)
-				if err := s.Set("dir", t.TempDir()); err != nil {
-					t.Fatal(err)
-				}
-				got := head + play(t, s, string(want))
-				if *rewrite {
-					if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-						t.Fatal(err)
-					}
-					return
-				}
-				compare(t, file, got, string(want))
-			})
+			test(t, file, string(text))
 		})
 	}
 }
@@ -116,15 +117,25 @@ func Start(t testing.TB, table command.Table, nodes int, tune ...func(*node.Conf
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	s := script.New(&command.Env{Client: c, Playground: p, History: check.NewHistory(0), Host: &command.Host{}}, table,
-		&print.Printer{Out: io.Discard, Format: print.Table}, &print.Printer{Out: io.Discard, Format: print.Table})
+	return newSession(t, table, c, p)
+}
+
+// newSession returns a session that prints nothing, and ends with the test. p may be nil.
+func newSession(t testing.TB, table command.Table, c *client.Client, p *playground.Cluster) *script.Session {
+	env := &command.Env{Client: c, Playground: p, History: check.NewHistory(0), Host: &command.Host{}}
+	silent := print.Printer{Out: io.Discard, Format: print.Table}
+	s := script.New(env, table, new(silent), new(silent))
 	t.Cleanup(s.Close)
 	return s
 }
 
 // play runs the typed lines of a transcript and returns the transcript that they make.
 func play(t *testing.T, s *script.Session, text string) string {
+	if err := s.Set("dir", t.TempDir()); err != nil {
+		t.Fatal(err)
+	}
 	var all strings.Builder
+	all.WriteString(headOf(text))
 	for line := range strings.Lines(text) {
 		typed, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "> ")
 		if !ok {

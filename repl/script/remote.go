@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"io"
+	"slices"
 
 	"kv/repl/command"
 	"kv/repl/print"
@@ -20,7 +21,8 @@ func (s *Session) remote(c *call, words []string) command.Run {
 			addresses = env.Client.Addresses()
 		}
 		if timeout := command.GivenTimeout(env.Client); timeout > 0 && c.Name == "add" && c.parsed.Flags["wait"] == "" {
-			words = append(words, "-wait", timeout.String()) // no other command of a playground waits for the cluster
+			// No other command of a playground waits for the cluster.
+			own = slices.Insert(own, 0, "-wait", timeout.String())
 		}
 		guest := command.Guest{Err: s.Err.Out, Format: string(cmp.Or(s.Out.Format, print.Plain)), Columns: s.Out.Width()}
 		if c.reader != "" {

@@ -118,11 +118,7 @@ func (d *newsdesk) gapBefore(ctx context.Context, leader string) string {
 	ctx, cancel := context.WithTimeout(ctx, gapWait)
 	defer cancel()
 	answer, _ := d.session.Ask(ctx, "why election") // etcd has no events, and a user may lack the grant
-	why, ok := answer.(interface {
-		GapBefore(leader string) string
-		IsGapWhole() bool
-	})
-	if ok && why.IsGapWhole() { // a lower bound, such as 17 ms, may be far below what the prompt has seen
+	if why, ok := answer.(interface{ GapBefore(leader string) string }); ok {
 		return why.GapBefore(leader)
 	}
 	return ""

@@ -35,12 +35,10 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 // failureOf classifies an error. One of an unknown type may mean anything.
 func failureOf(err error) *Failure {
-	var f *Failure
-	var e *kverr.Error
-	switch {
-	case errors.As(err, &f):
+	if f, ok := errors.AsType[*Failure](err); ok {
 		return f
-	case errors.As(err, &e):
+	}
+	if e, ok := errors.AsType[*kverr.Error](err); ok {
 		return &Failure{Reason: e.Reason, Unknown: e.Outcome == client.Unknown, Err: err}
 	}
 	return &Failure{Reason: "OTHER", Unknown: true, Err: err}

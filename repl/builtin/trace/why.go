@@ -109,17 +109,15 @@ type explanation struct {
 	summaryFirst bool
 }
 
-// GapBefore returns how long the cluster had no leader before a member became the present one, or "" if that is not
-// known. The news at the prompt asks for it, so that it gives the same time as `why`.
+// GapBefore returns how long the cluster had no leader before a member became the present one. The news at the prompt
+// asks for it, so that it gives the same time as `why`. It is "" unless the whole time is known: a lower bound, such as
+// 17 ms, may be far below what the prompt has seen.
 func (x explanation) GapBefore(leader string) string {
-	if x.succession == nil || x.Leader != leader {
+	if x.succession == nil || x.Leader != leader || x.gapDated == byNotice {
 		return ""
 	}
 	return x.gap
 }
-
-// IsGapWhole reports whether GapBefore is the whole time without a leader, and not only a lower bound.
-func (x explanation) IsGapWhole() bool { return x.gapDated != byNotice }
 
 // succession is a part of the explanation of an election: the leader, and the one before.
 type succession struct {

@@ -52,7 +52,7 @@ func TestOutagesAreNeitherInventedNorShrunk(t *testing.T) {
 		for _, gap := range historyOf(r).gaps() {
 			inTimeline += gap.length(r.now)
 		}
-		if x.GapBefore(x.Leader) != c.want || inTimeline != c.want {
+		if x.gap != c.want || inTimeline != c.want {
 			t.Errorf("%s: want %q, but the timeline has %q, and why says %q", name, c.want, inTimeline, x.Summary)
 		}
 	}

@@ -187,9 +187,7 @@ func (p *Page) Screenshot() []byte {
 func Look[T any](t *testing.T, page []byte, expression string) T {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "page.html")
-	if err := os.WriteFile(file, page, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(file, page, 0o600))
 	return Eval[T](Open(t, "file://"+file), expression)
 }
 

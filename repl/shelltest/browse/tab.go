@@ -32,9 +32,7 @@ func callBrowser[P, R any](p *Page, command cdp.Command[P, R], params P) R {
 	p.t.Helper()
 	ctx := p.devTools().ctx
 	result, err := cdp.Call(ctx, chromedp.FromContext(ctx).Browser, command, params)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	must(p.t, err)
 	return result
 }
 

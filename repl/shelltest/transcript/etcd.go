@@ -16,7 +16,8 @@ import (
 )
 
 // RunOnEtcd plays each file of testdata/*.txt on a real etcd of its own, whose member is n1; see package etcdtest.
-// alike removes from both transcripts what differs on purpose. A file whose first line is `# only on kv: REASON` is left out.
+// alike removes from both transcripts what differs on purpose. A file whose first line is `# only on kv: REASON` is
+// left out.
 func RunOnEtcd(t *testing.T, table command.Table, alike func(string) string) {
 	forEachFile(t, func(t *testing.T, file, want string) {
 		if reason, only := strings.CutPrefix(headOf(want), "# only on kv: "); only {
@@ -35,11 +36,12 @@ func RunOnEtcd(t *testing.T, table command.Table, alike func(string) string) {
 // countLeases asks etcd for the IDs 1, 2 and so on where it would choose one itself. Transcripts name them.
 func countLeases() client.Option {
 	var last atomic.Int64
-	return client.WithDialOptions(grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any,
+	count := func(ctx context.Context, method string, req, reply any,
 		conn *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		if grant, ok := req.(*etcdserverpb.LeaseGrantRequest); ok && grant.ID == 0 {
 			grant.ID = last.Add(1)
 		}
 		return next(ctx, method, req, reply, conn, opts...)
-	}))
+	}
+	return client.WithDialOptions(grpc.WithChainUnaryInterceptor(count))
 }

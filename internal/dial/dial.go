@@ -37,7 +37,7 @@ type Dialer struct {
 	// TCP makes the connections. Nil is one of this Dialer's own.
 	TCP *TCP
 
-	own      atomic.Pointer[TCP]
+	own      TCP
 	problem  atomic.Pointer[kverr.Error]
 	refusal  atomic.Pointer[kverr.Error]  // see Refusal
 	timeouts atomic.Int64                 // how often Patience was too short
@@ -92,6 +92,9 @@ func (d *Dialer) Refusal() *kverr.Error {
 	return e
 }
 
+// MetSecuredNode reports whether the server has answered the last connection with a Refusal of any kind.
+func (d *Dialer) MetSecuredNode() bool { return d.refusal.Load() != nil }
+
 // Resolve looks up the name that was dialed, as for a new connection. If the last connection is to an IP address that
 // the name no longer has, Resolve closes it and reports true.
 func (d *Dialer) Resolve(ctx context.Context) (closed bool) {
@@ -114,10 +117,7 @@ func (d *Dialer) Resolve(ctx context.Context) (closed bool) {
 	return true
 }
 
-func (d *Dialer) tcp() *TCP {
-	d.own.CompareAndSwap(nil, cmp.Or(d.TCP, new(TCP)))
-	return d.own.Load()
-}
+func (d *Dialer) tcp() *TCP { return cmp.Or(d.TCP, &d.own) }
 
 func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address)

@@ -15,7 +15,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"kv/internal/dial"
@@ -64,6 +63,8 @@ func inspect(path string) directory {
 
 func (d directory) isMember() bool { return d.id.ClusterID != "" && !d.id.Removed }
 
+func (d directory) isRunningMember() bool { return d.runs && d.isMember() }
+
 // address returns the client address of the node in a directory.
 func (d directory) address() string {
 	if ip := net.ParseIP(d.id.Host); d.id.Host == "" || d.id.Host == node.DefaultHost || ip.IsUnspecified() {
@@ -92,16 +93,19 @@ func (a *Advisor) neighbor(matches func(directory) bool) (_ directory, found boo
 	return directory{}, false
 }
 
-// sharesPort reports whether the node in a directory has a port of this node, on the same host.
+// hasPort reports whether the node in a directory has a port, on the host of this node.
+func (a *Advisor) hasPort(d directory, port int) bool {
+	return cmp.Or(d.id.Host, node.DefaultHost) == a.host && (d.KVPort == port || d.RaftPort == port)
+}
+
+// sharesPort reports whether the node in a directory has a port of this node.
 func (a *Advisor) sharesPort(d directory) bool {
-	ports := []int{d.KVPort, d.RaftPort}
-	sameHost := cmp.Or(d.id.Host, node.DefaultHost) == a.host
-	return sameHost && (slices.Contains(ports, a.own.KVPort) || slices.Contains(ports, a.own.RaftPort))
+	return a.hasPort(d, a.own.KVPort) || a.hasPort(d, a.own.RaftPort)
 }
 
 // memberAddress returns the address that this node should join: that of a member that runs, or else of the first node.
 func (a *Advisor) memberAddress() string {
-	if d, found := a.neighbor(func(d directory) bool { return d.runs && d.isMember() }); found {
+	if d, found := a.neighbor(directory.isRunningMember); found {
 		return d.address()
 	}
 	return localhost(node.DefaultKVPort)

@@ -43,7 +43,7 @@ func (a *Advisor) WrongFolder(err error) error {
 // RunningMember returns the client address of a member that runs from a numbered directory in ./data, or "".
 func RunningMember() string {
 	a := &Advisor{own: Line{Place: Place{DataDir: filepath.Dir(node.DefaultDataDir)}}}
-	d, found := a.neighbor(func(d directory) bool { return d.runs && d.isMember() })
+	d, found := a.neighbor(directory.isRunningMember)
 	if !found {
 		return ""
 	}

@@ -42,11 +42,14 @@ func (a *Advisor) Hidden(advertised string) string {
 		"Start this node again, %s:", advertised, withHost) + a.showBeyondLoopback(line)
 }
 
+// ListensOnLoopback reports whether the node's host, which its directory may remember, is on loopback.
+func (a *Advisor) ListensOnLoopback() bool { return a.lookUp(a.host).IsLoopback() }
+
 // isNameOnLoopback reports whether -host is a name that hides a loopback address, as Debian's /etc/hosts does with the
 // name of the machine.
 func (a *Advisor) isNameOnLoopback() bool {
 	isLocalhost := strings.Contains(strings.ToLower(a.host), "localhost")
-	return !isLocalhost && net.ParseIP(a.host) == nil && a.lookUp(a.host).IsLoopback()
+	return !isLocalhost && net.ParseIP(a.host) == nil && a.ListensOnLoopback()
 }
 
 func (a *Advisor) nameOnLoopback(advertised string) string {

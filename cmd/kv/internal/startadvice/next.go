@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"kv/internal/words"
-	"kv/node"
 )
 
 // This file has what a person needs after a start without a mistake. The node must be open.
@@ -106,9 +105,6 @@ func (a *Advisor) nextPlace(own Place) (_ Place, found bool) {
 
 // isUnclaimed reports whether a port is free, and does not belong to a member on this host that is stopped.
 func (a *Advisor) isUnclaimed(port int) bool {
-	_, claimed := a.neighbor(func(d directory) bool {
-		sameHost := cmp.Or(d.id.Host, node.DefaultHost) == a.host
-		return d.isMember() && sameHost && (d.KVPort == port || d.RaftPort == port)
-	})
+	_, claimed := a.neighbor(func(d directory) bool { return d.isMember() && a.hasPort(d, port) })
 	return port <= math.MaxUint16 && !claimed && a.portIsFree(port)
 }

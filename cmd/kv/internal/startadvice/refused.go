@@ -1,6 +1,7 @@
 package startadvice
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -58,7 +59,7 @@ func (a *Advisor) JoinsItself() bool {
 func (a *Advisor) OwnAddress() string {
 	further := a.own.at(a.own.corrected()).joining(a.memberAddress())
 	switch number := a.own.number(); {
-	case a.own.HasToken && a.mayBeFirst() && !a.lookUp(a.host).IsLoopback():
+	case a.own.HasToken && a.mayBeFirst() && !a.ListensOnLoopback():
 		return "Give -join the address of the machine that has made the token."
 	case number == unnumbered:
 		return ""
@@ -104,7 +105,7 @@ func (a *Advisor) NotJoined(err error) string {
 
 // otherMember returns advice if a member runs on this machine, and -join names another address.
 func (a *Advisor) otherMember() string {
-	d, found := a.neighbor(func(d directory) bool { return d.runs && d.isMember() })
+	d, found := a.neighbor(directory.isRunningMember)
 	if !found || d.address() == a.own.Join {
 		return ""
 	}
@@ -120,10 +121,7 @@ func (a *Advisor) nameTaken() string {
 		}
 		return "-node-id NAME gives this node another name."
 	}
-	name := a.own.Name
-	if name == "" {
-		name = fmt.Sprint("node-", a.own.RaftPort)
-	}
+	name := cmp.Or(a.own.Name, fmt.Sprint("node-", a.own.RaftPort))
 	if meant := a.own.corrected(); meant != a.own.Place && a.own.Name == "" {
 		return "One of the ports and the directory does not fit the others. Run:" + a.show(a.own.at(meant))
 	}

@@ -116,7 +116,7 @@ func TestUnknownWarningKeepsItsFacts(t *testing.T) {
 		const advice = "Restart the founder:\n" +
 			"  kv node -host 0.0.0.0 -advertise a-rather-long-name.example.com -insecure-allow-anyone"
 		log.With("data-dir", "/data").Warn("cannot join", "advice", advice, "error", errors.New("connection refused"),
-			"tried", []string{"a:1", "b:2"}, slog.Group("link", "port", 9), "free-mib", 5)
+			"tried", []string{"a:1", "b:2"}, "link.port", 9, "free-mib", 5)
 	})
 }
 

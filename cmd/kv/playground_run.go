@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -13,6 +14,8 @@ import (
 	"strings"
 	"sync"
 
+	"kv/cmd/kv/internal/target"
+	"kv/internal/safefile"
 	"kv/repl"
 	"kv/repl/builtin/chaos"
 	"kv/repl/command"
@@ -111,13 +114,18 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 	signal.Notify(signals, endingSignals()...)
 	defer signal.Stop(signals)
 	defer noteInterrupts()()
-	work, err := newWorkspace()
+	work, err := safefile.TempDir("kv-playground-")
+	if err != nil {
+		return fmt.Errorf("create the directory of the playground: %w", err)
+	}
+	defer work.Remove()
+	stopRemover, err := startRemover(work.Path)
 	if err != nil {
 		return err
 	}
-	defer work.close()
+	defer stopRemover()
 	if p.cfg.Dir == "" {
-		p.cfg.Dir, p.cfg.Disposable = filepath.Join(work.dir, "data"), true
+		p.cfg.Dir, p.cfg.Disposable = filepath.Join(work.Path, "data"), true
 	}
 	return p.withCluster(ctx, func(cfg repl.Config) error {
 		cfg.Out, cfg.Err, cfg.Format = p.out, p.err, p.format
@@ -137,7 +145,7 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 		if p.serve {
 			return serve(ctx, session, v, signals)
 		}
-		code, err := p.runProgram(ctx, work, v, signals)
+		code, err := p.runProgram(ctx, work.Path, v, signals)
 		stopChaos()
 		if err != nil || code == 0 {
 			return err
@@ -149,17 +157,25 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 	})
 }
 
-// runProgram runs the line of -run, and returns its exit code.
-func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v variables, signals <-chan os.Signal) (int, error) {
-	env, err := work.environment(v)
+// runProgram runs the line of -run, and returns its exit code. In that line, `kv` is this very program, which it finds
+// below the temporary directory dir, and has no credentials for another cluster.
+func (p *playgroundFlags) runProgram(
+	ctx context.Context, dir string, v variables, signals <-chan os.Signal,
+) (int, error) {
+	bin, err := filepath.Abs(filepath.Join(dir, "bin"))
 	if err != nil {
 		return 0, err
 	}
-	cmd, err := shellCommand(p.program)
-	if err != nil {
+	if err := os.Mkdir(bin, 0o700); err != nil {
 		return 0, err
 	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = p.in, p.out, p.err, env
+	if err := installPrograms(bin); err != nil {
+		return 0, fmt.Errorf("install kv for the program: %w", err)
+	}
+	path := "PATH=" + bin + string(os.PathListSeparator) + cmp.Or(os.Getenv("PATH"), defaultPath)
+	cmd := shellCommand(p.program)
+	cmd.Env = slices.Concat(target.PlaygroundEnvironment(v.Endpoints), v.environment(), []string{path})
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.in, p.out, p.err
 	defer ignoreTerminal() // the report and the cleaning up follow, whatever has ended the program
 	// A signal that ends ctx is passed on, and the program decides how long it takes to end.
 	return job.Run(context.WithoutCancel(ctx), cmd, signals)

@@ -41,8 +41,7 @@ func sendSignal(t testing.TB, cmd *exec.Cmd, s syscall.Signal) {
 
 // inShell changes a command of kvCommand so that cmd.exe runs a line.
 func inShell(t testing.TB, cmd *exec.Cmd, line string) *exec.Cmd {
-	shell, err := shellCommand(line)
-	must(t, err)
+	shell := shellCommand(line)
 	cmd.Path, cmd.SysProcAttr.CmdLine = shell.Path, shell.SysProcAttr.CmdLine
 	return cmd
 }

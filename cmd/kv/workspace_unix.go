@@ -6,65 +6,42 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"syscall"
 
-	"kv/cmd/kv/internal/target"
 	"kv/internal/safefile"
 	"kv/internal/words"
 )
 
-// workspace is the temporary directory of -run and -serve. It does not outlive this process, even after SIGKILL: a
-// script removes it when its input ends. If the script is killed, too, the next playground removes the directory.
-type workspace struct {
-	dir     string
-	temp    *safefile.Temp // of dir
-	remover *exec.Cmd
-	alive   io.Closer // the input of the remover
-}
+// This file is about the temporary directory of -run and -serve.
 
-func newWorkspace() (*workspace, error) {
-	temp, err := safefile.TempDir("kv-playground-")
+// defaultPath stands in for an empty $PATH.
+const defaultPath = "/usr/local/bin:/usr/bin:/bin"
+
+// startRemover keeps a directory from outliving this process, even after SIGKILL: a script removes it when its input
+// ends, or stop is called. If the script is killed, too, the next playground removes the directory.
+func startRemover(dir string) (stop func(), _ error) {
+	remover := exec.Command("/bin/sh", "-c", `read -r line; rm -rf -- "$1"`, "kv-watchdog", dir)
+	remover.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // signals for our group must not reach it
+	input, err := remover.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("create the directory of the playground: %w", err)
+		return nil, err
 	}
-	w := &workspace{dir: temp.Path, temp: temp}
-	w.remover = exec.Command("/bin/sh", "-c", `read -r line; rm -rf -- "$1"`, "kv-watchdog", w.dir)
-	w.remover.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // signals for our group must not reach it
-	if w.alive, err = w.remover.StdinPipe(); err == nil {
-		err = w.remover.Start()
-	}
-	if err != nil {
-		return nil, errors.Join(err, temp.Remove())
-	}
-	return w, nil
+	return func() {
+		input.Close()
+		_ = remover.Wait()
+	}, remover.Start()
 }
 
-func (w *workspace) close() {
-	_ = w.temp.Remove() // the remover tries again
-	w.alive.Close()
-	_ = w.remover.Wait()
-}
-
-// environment returns that of the program. In it, `kv` is this very program, and has no credentials for another cluster.
-func (w *workspace) environment(v variables) ([]string, error) {
+// installPrograms puts this program into a directory as kv, and a wrapper of etcdctl.
+func installPrograms(bin string) error {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	bin, err := filepath.Abs(filepath.Join(w.dir, "bin"))
-	if err := cmp.Or(err, os.Mkdir(bin, 0o700), os.Symlink(self, filepath.Join(bin, "kv"))); err != nil {
-		return nil, err
-	}
-	if err := wrapEtcdctl(bin); err != nil {
-		return nil, err
-	}
-	path := "PATH=" + bin + ":" + cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")
-	return slices.Concat(target.PlaygroundEnvironment(v.Endpoints), v.environment(), []string{path}), nil
+	return cmp.Or(os.Symlink(self, filepath.Join(bin, "kv")), wrapEtcdctl(bin))
 }
 
 // etcdctlWrapper is a script that runs the etcdctl whose quoted path takes the place of %s.
@@ -102,4 +79,4 @@ func isOwnFile(path string) bool {
 }
 
 // shellCommand returns the call that runs the line of -run.
-func shellCommand(line string) (*exec.Cmd, error) { return exec.Command("/bin/sh", "-c", line), nil }
+func shellCommand(line string) *exec.Cmd { return exec.Command("/bin/sh", "-c", line) }

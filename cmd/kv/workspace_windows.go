@@ -2,54 +2,25 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 
-	"kv/cmd/kv/internal/target"
-	"kv/internal/safefile"
-	"kv/repl/command"
+	"kv/repl/job"
 )
 
-// workspace is the temporary directory of -run and -serve. If this process is killed, the next playground removes it.
-type workspace struct {
-	dir  string
-	temp *safefile.Temp // of dir
-}
+// This file is about the temporary directory of -run and -serve.
 
-func newWorkspace() (*workspace, error) {
-	temp, err := safefile.TempDir("kv-playground-")
-	if err != nil {
-		return nil, fmt.Errorf("create the directory of the playground: %w", err)
-	}
-	return &workspace{dir: temp.Path, temp: temp}, nil
-}
+// defaultPath stands in for an empty $PATH.
+const defaultPath = ""
 
-func (w *workspace) close() { _ = w.temp.Remove() }
+// startRemover does nothing. If this process is killed, the next playground removes the directory.
+func startRemover(string) (stop func(), _ error) { return func() {}, nil }
 
-// environment returns that of the program. In it, `kv` is a copy of this program, and has no credentials for another
-// cluster.
-func (w *workspace) environment(v variables) ([]string, error) {
-	bin, err := filepath.Abs(filepath.Join(w.dir, "bin"))
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Mkdir(bin, 0o700); err != nil {
-		return nil, err
-	}
-	if err := copySelf(filepath.Join(bin, "kv.exe")); err != nil {
-		return nil, fmt.Errorf("copy kv for the program: %w", err)
-	}
-	path := "PATH=" + bin + ";" + os.Getenv("PATH")
-	return slices.Concat(target.PlaygroundEnvironment(v.Endpoints), v.environment(), []string{path}), nil
-}
-
-// copySelf copies this executable. A symbolic link needs a privilege, and a hard link cannot be removed while the
-// executable runs.
-func copySelf(to string) error {
+// installPrograms copies this program into a directory as kv. A symbolic link needs a privilege, and a hard link cannot
+// be removed while the program runs.
+func installPrograms(bin string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -59,7 +30,7 @@ func copySelf(to string) error {
 		return err
 	}
 	defer original.Close()
-	copied, err := os.Create(to)
+	copied, err := os.Create(filepath.Join(bin, "kv.exe"))
 	if err != nil {
 		return err
 	}
@@ -68,4 +39,4 @@ func copySelf(to string) error {
 }
 
 // shellCommand returns the call that runs the line of -run.
-func shellCommand(line string) (*exec.Cmd, error) { return new(command.Host).Shell(line) }
+func shellCommand(line string) *exec.Cmd { return job.ShellCommand(line) }

@@ -58,8 +58,10 @@ func (c *contextCall) all(ctx context.Context, env *command.Env) (all []shownCon
 	if err != nil {
 		return nil, inUse, err
 	}
-	if c.shell != nil || env.Screen || c.logins {
-		inUse, _ = c.inUse(ctx) // the list helps to repair a choice that fails
+	if c.shell != nil {
+		inUse = c.shell.cluster
+	} else if env.Screen || c.logins {
+		inUse, _ = target.Target{}.During(ctx).Choose(0) // the list helps to repair a choice that fails
 	} else if name, chosen, _ := profile.Choice(); chosen {
 		inUse.Context = name
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"time"
 
-	"kv/client"
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/words"
@@ -104,7 +103,7 @@ var logout = &command.Command{
 			if len(logins) == 0 {
 				return nil, errors.New("you are not logged in")
 			}
-			if removed, err := removeLogin(ctx, env, logins[0], *yes); !removed {
+			if removed, err := removeLogin(env, logins[0], *yes); !removed {
 				return command.Unchanged, err
 			}
 			answer := loggedOut{Login: logins[0].Name, text: fmt.Sprint("OK  logged out ", logins[0])}
@@ -131,33 +130,12 @@ func (l loggedOut) Text() string { return print.Visible(l.text) }
 func (l loggedOut) Plain() string { return l.Text() }
 
 // removeLogin deletes the credentials of a login, unless a person declines.
-func removeLogin(ctx context.Context, env *command.Env, l profile.Login, yes bool) (removed bool, err error) {
-	if !yes {
-		cost := "A new login needs a token from an admin, or member.pem from the data directory of a member."
-		if env.Screen && isOnlyAdmin(ctx, l) {
-			cost = "This is the only login of an admin. After it, only member.pem in the data directory of a member can act as one."
-		}
-		if !env.Confirm(fmt.Sprintf("%s Delete the credentials of %s?", cost, print.Visible(l.String()))) {
-			return false, nil
-		}
+func removeLogin(env *command.Env, l profile.Login, yes bool) (removed bool, err error) {
+	const question = "A new login needs a token from an admin. If this is the only login of an admin, only " +
+		"member.pem in the data directory of a member can act as one afterwards. Delete the credentials of %s?"
+	if !yes && !env.Confirm(fmt.Sprintf(question, print.Visible(l.String()))) {
+		return false, nil
 	}
 	err = os.Remove(l.File)
 	return err == nil, err
-}
-
-// isOnlyAdmin reports whether the cluster says, within a moment, that no other login is that of an admin.
-func isOnlyAdmin(ctx context.Context, l profile.Login) bool {
-	c, err := client.Dial(l.Addresses, client.WithCredentials(l.File), client.WithConnectTimeout(2*time.Second))
-	if err != nil {
-		return false
-	}
-	defer c.Close()
-	users, _ := c.Users(ctx) // none after an error
-	own, logins := false, 0
-	for _, u := range users {
-		if u.Admin {
-			own, logins = own || u.Name == l.Identity().Name, logins+u.Logins
-		}
-	}
-	return own && logins == 1
 }

@@ -172,7 +172,7 @@ func (c *connection) dial(env *command.Env, waits bool) error {
 	if c.client, err = cluster.Dial(); err != nil {
 		return err
 	}
-	c.dialed, c.cluster, c.notice = c.target, cluster, cluster.Notice()
+	c.dialed, c.cluster, c.notice = c.target, cluster, cluster.Notice
 	connection := connectionTo(cluster, c.client)
 	connection.NoNode = func() string { return c.single.noNode(cluster) }
 	c.session.Connect(connection)

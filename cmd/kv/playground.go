@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
 	"os"
 	"os/exec"
@@ -155,25 +156,14 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 
 // playInput runs the commands of a pipe or a redirection. If the input is empty, it says why the playground has ended.
 func (p *playgroundFlags) playInput(ctx context.Context) error {
-	input := &countingReader{Reader: p.in}
+	input := &io.LimitedReader{R: p.in, N: math.MaxInt64} // each byte that is read lowers N
 	p.in = input
 	err := p.open(ctx, nil)
-	if err == nil && input.bytes == 0 && p.format != print.JSON && p.format != print.JSONLines {
+	isEmpty := input.N == math.MaxInt64
+	if err == nil && isEmpty && p.format != print.JSON && p.format != print.JSONLines {
 		fmt.Fprintln(p.err, "Standard input was empty. Give commands with -c, or keep running with -serve.")
 	}
 	return err
-}
-
-// countingReader counts the bytes that are read.
-type countingReader struct {
-	io.Reader
-	bytes int
-}
-
-func (r *countingReader) Read(b []byte) (int, error) {
-	n, err := r.Reader.Read(b)
-	r.bytes += n
-	return n, err
 }
 
 // besideOther returns what a playground with the address own says about another kv, whose address is "" for none.

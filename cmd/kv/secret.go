@@ -41,8 +41,5 @@ type newSecret struct {
 	File string `json:"secret"`
 }
 
-// Plain implements print.Plainer.
-func (s newSecret) Plain() string { return strings.TrimSuffix(s.File, "\n") }
-
 // Draw implements print.Drawer. It breaks no line.
-func (s newSecret) Draw(int) string { return s.Plain() }
+func (s newSecret) Draw(int) string { return strings.TrimSuffix(s.File, "\n") }

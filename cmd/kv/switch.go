@@ -54,8 +54,6 @@ func (s *switcher) rename(context string) {
 	s.attach(s.session)
 }
 
-func (s *switcher) close() { s.client.Close() }
-
 // switchTo moves the shell to another cluster, if that answers. A page that shows the one before ends.
 func (s *switcher) switchTo(ctx context.Context, env *command.Env, next target.Target) (connected, error) {
 	if running := env.State.Status(); len(running) > 0 {

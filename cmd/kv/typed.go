@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/textfile"
 	"kv/repl"
 )
 
@@ -26,15 +27,9 @@ func (s streams) offer(ctx context.Context, question string) bool {
 // answer prints a question, and returns the line that the person types, with its newline.
 func (s streams) answer(ctx context.Context, question string) string {
 	fmt.Fprint(s.err, s.remarks().Question(question))
-	answers := make(chan string, 1)
-	go func() {
-		answer, _ := bufio.NewReader(s.in).ReadString('\n')
-		answers <- answer
-	}()
-	var answer string
-	select {
-	case answer = <-answers:
-	case <-ctx.Done():
+	answer, _ := bufio.NewReader(textfile.Interruptible{Context: ctx, Reader: s.in}).ReadString('\n')
+	if ctx.Err() != nil { // half a line is no answer
+		answer = ""
 	}
 	if !strings.HasSuffix(answer, "\n") { // Ctrl-C or Ctrl-D
 		fmt.Fprintln(s.err)

@@ -33,13 +33,15 @@ type Cluster struct {
 	Target Target
 	// Context and Login are the names of those in use, "" if there is none.
 	Context, Login string
+	// Notice tells a person which cluster answers. It is "" if they have named it themselves, or have no reason to
+	// expect another one.
+	Notice string
 
 	options []client.Option // secure the connections
 	secret  string          // the file of the nodes' secret, if that is in use
 	// Without it and Credentials, the same for other programs: whether to use TLS, and the values of etcdctl's variables.
 	secure bool
 	access access
-	notice string
 	warn   io.Writer // nil for no warnings
 
 	isOnCommandLine bool // the addresses are

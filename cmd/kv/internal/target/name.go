@@ -13,10 +13,6 @@ import (
 // Name returns what tells the cluster from others: the name of its context or its login, or else an address.
 func (c Cluster) Name() string { return cmp.Or(c.Context, c.Login, command.First(c.Addresses)) }
 
-// Notice returns a line that tells a person which cluster answers, "" if they have named it themselves or have no
-// reason to expect another one.
-func (c Cluster) Notice() string { return c.notice }
-
 // IsSecured reports whether commands use credentials, a secret or TLS for the cluster.
 func (c Cluster) IsSecured() bool { return c.Credentials != "" || c.secret != "" || c.secure }
 

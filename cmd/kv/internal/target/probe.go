@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kv/internal/dial"
+	"kv/internal/wait"
 )
 
 // defaultTimeout is that of a command without -timeout.
@@ -112,11 +113,9 @@ func (p *prober) await(ctx context.Context, addresses []string) answers {
 			if found {
 				return
 			}
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, retryInterval) {
 				p.gaveUp = true
 				return
-			case <-time.After(retryInterval):
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os/exec"
 	"regexp"
@@ -34,7 +35,7 @@ func (r repository) git(args ...string) (string, error) {
 	cmd.Dir, cmd.Stderr = r.dir, &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("git %s: %w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
+		return "", fmt.Errorf("git %s: %w: %s", strings.Join(args, " "), err, bytes.TrimSpace(stderr.Bytes()))
 	}
 	return string(out), nil
 }
@@ -46,51 +47,34 @@ func (r repository) changedFiles(base string) ([]changedFile, error) {
 			"In a shallow clone, run: git fetch --unshallow\n"+
 			"In a copy without history, clone the repository with git.\n%w", base, err)
 	}
-	list, err := r.git("diff", "--name-status", "-z", "--find-renames", "--diff-filter=d", base, "--", "*.go")
+	// The flags override what a user may have configured.
+	diff, err := r.git("-c", "core.quotePath=false", "diff", "--unified=0", "--inter-hunk-context=0", "--find-renames",
+		"--diff-filter=d", "--no-color", "--no-ext-diff", "--no-prefix", base, "--", "*.go")
 	if err != nil {
 		return nil, err
 	}
 	var files []changedFile
-	for fields := splitAtNUL(list); len(fields) > 0; {
-		// A status is followed by one path. That of a rename is followed by the old path and the new one.
-		status, paths := fields[0], fields[1:2]
-		if strings.HasPrefix(status, "R") {
-			paths = fields[1:3]
-		}
-		fields = fields[1+len(paths):]
-		hunks, err := r.hunks(base, paths)
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, changedFile{path: paths[len(paths)-1], hunks: hunks})
+	for _, ofFile := range strings.Split(diff, "\n+++ ")[1:] { // a line of Go never begins with "++ "
+		path, _, _ := strings.Cut(ofFile, "\n")
+		path = strings.TrimSuffix(path, "\t") // which follows a name with a blank
+		files = append(files, changedFile{path: path, hunks: hunksOf(ofFile)})
 	}
 	untracked, err := r.git("ls-files", "-z", "--others", "--exclude-standard", "--", "*.go")
-	for _, path := range splitAtNUL(untracked) {
+	for path := range strings.FieldsFuncSeq(untracked, func(r rune) bool { return r == 0 }) {
 		files = append(files, changedFile{path: path, isNew: true})
 	}
 	return files, err
 }
 
-func splitAtNUL(list string) []string {
-	return strings.FieldsFunc(list, func(r rune) bool { return r == 0 })
-}
-
 // hunkHeader matches "@@ -7,2 +9,3 @@", which says that three lines from line 9 on are new. A count of 1 is left out.
 var hunkHeader = regexp.MustCompile(`(?m)^@@ -\S+ \+(\d+)(?:,(\d+))? @@`)
 
-// hunks returns the changed lines of one file, which has two paths if it was renamed.
-func (r repository) hunks(base string, paths []string) ([]hunk, error) {
-	// The flags override what a user may have configured.
-	args := []string{"diff", "--unified=0", "--inter-hunk-context=0", "--find-renames", "--no-color", "--no-ext-diff"}
-	diff, err := r.git(slices.Concat(args, []string{base, "--"}, paths)...)
-	var hunks []hunk
+// hunksOf returns the changed lines in the diff of one file.
+func hunksOf(diff string) (hunks []hunk) {
 	for _, match := range hunkHeader.FindAllStringSubmatch(diff, -1) {
-		h := hunk{count: 1}
-		h.first, _ = strconv.Atoi(match[1])
-		if match[2] != "" {
-			h.count, _ = strconv.Atoi(match[2])
-		}
-		hunks = append(hunks, h)
+		first, _ := strconv.Atoi(match[1])
+		count, _ := strconv.Atoi(cmp.Or(match[2], "1"))
+		hunks = append(hunks, hunk{first, count})
 	}
-	return hunks, err
+	return hunks
 }

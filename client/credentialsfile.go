@@ -194,14 +194,12 @@ func (f *credentialsFile) update(change func(*Credentials) bool) error {
 	if !info.Mode().IsRegular() { // a pipe would take the data and keep nothing
 		return fmt.Errorf("%s is not a regular file", f.path)
 	}
-	return safefile.WriteFile(f.path, safefile.WriteOptions{ModTime: info.ModTime(), SameOwner: true}, f.write)
+	options := safefile.WriteOptions{ModTime: info.ModTime(), SameOwner: true, LastCheck: f.checkUnchanged}
+	return safefile.WriteFile(f.path, options, f.write)
 }
 
-// write writes the new contents of the file to the writer of safefile.WriteFile. f.mu is held.
+// write writes the new contents of the file. f.mu is held.
 func (f *credentialsFile) write(w io.Writer) error {
-	if replacement, ok := w.(interface{ ReplaceOnlyIf(func() error) }); ok {
-		replacement.ReplaceOnlyIf(f.checkUnchanged)
-	}
 	text := string(f.current.Encode())
 	if len(f.advertised) > 0 {
 		text = strings.Replace(text, "\n", "\n"+advertisedPrefix+strings.Join(f.advertised, " ")+"\n", 1)

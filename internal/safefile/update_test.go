@@ -14,8 +14,7 @@ func TestLastCheckCanKeepTheOldFile(t *testing.T) {
 		if err := os.WriteFile(name, []byte("old"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		err := WriteFile(name, WriteOptions{}, func(w io.Writer) error {
-			w.(*replacement).ReplaceOnlyIf(func() error { return verdict })
+		err := WriteFile(name, WriteOptions{LastCheck: func() error { return verdict }}, func(w io.Writer) error {
 			_, err := io.WriteString(w, "new")
 			return err
 		})

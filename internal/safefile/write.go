@@ -19,6 +19,9 @@ type WriteOptions struct {
 	// SameOwner makes WriteFile fail if the process may not give the new file to the owner of the old one. Otherwise
 	// the file then belongs to the user of the process.
 	SameOwner bool
+	// LastCheck, unless it is nil, runs after the sync, just before the rename. Its error leaves the old file as it is.
+	// Package client uses that to update a file without a lock.
+	LastCheck func() error
 }
 
 // WriteFile creates or replaces a file with what write writes. After any failure, also of write, the old file is
@@ -92,7 +95,7 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	}
 	defer temp.Remove()
 	defer f.Close()
-	w := &replacement{namedWriter: namedWriter{f, name}, check: func() error { return nil }}
+	w := &replacement{namedWriter: namedWriter{f, name}}
 	if err := write(w); err != nil {
 		return err
 	}
@@ -105,8 +108,10 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
 		return about(name, err)
 	}
-	if err := w.check(); err != nil {
-		return err
+	if o.LastCheck != nil {
+		if err := o.LastCheck(); err != nil {
+			return err
+		}
 	}
 	err = Retry(func() error { return os.Rename(f.Name(), name) })
 	if errors.Is(err, syscall.EBUSY) {
@@ -140,7 +145,6 @@ func inherit(f *os.File, name string, isSecret bool) error {
 // replacement writes the new contents of a regular file.
 type replacement struct {
 	namedWriter
-	check    func() error
 	isSecret bool
 }
 
@@ -150,10 +154,6 @@ func KeepPrivate(w io.Writer) {
 		r.isSecret = true
 	}
 }
-
-// ReplaceOnlyIf sets a check that runs after the sync, just before the rename. Its error leaves the old file as it is.
-// Package client uses that to update a file without a lock.
-func (r *replacement) ReplaceOnlyIf(check func() error) { r.check = check }
 
 // namedWriter writes to a file, and has another name for it in errors.
 type namedWriter struct {

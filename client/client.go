@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,10 +34,9 @@ import (
 type Client struct {
 	cfg         config
 	router      *route.Router
-	versions    versions
+	versions    sync.Map         // by address, the state version that Changed has last seen; 0 for no answer
 	credentials *credentialsFile // nil for none
 	watches     atomic.Int64     // that are open
-	monitors    route.Monitors   // of quiet watches
 }
 
 func init() { route.OfClient = func(c any) *route.Router { return c.(*Client).router } }
@@ -151,9 +151,6 @@ func (c *Client) String() string {
 }
 
 // invoke sends a unary request and returns the response, which is an M. It is nil after an error.
-func invoke[M any, P interface {
-	*M
-	route.Response
-}](ctx context.Context, c *Client, o route.Options, method string, req proto.Message) (P, error) {
+func invoke[M any](ctx context.Context, c *Client, o route.Options, method string, req proto.Message) (*M, error) {
 	return route.Invoke[M](ctx, c.router, o, method, req)
 }

@@ -107,13 +107,8 @@ func (c *Client) learnFrom(reports []report) error {
 }
 
 // missing returns the addresses that are not known.
-func missing(addresses, known []string) (out []string) {
-	for _, a := range addresses {
-		if !slices.Contains(known, a) {
-			out = append(out, a)
-		}
-	}
-	return out
+func missing(addresses, known []string) []string {
+	return slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return slices.Contains(known, a) })
 }
 
 // askAll adds the reports of the members at addresses.
@@ -226,12 +221,6 @@ const (
 	changePause = time.Second
 )
 
-// versions are the last state versions of the members, by address; 0 for one that did not answer.
-type versions struct {
-	mu   sync.Mutex
-	seen map[string]uint64 // guarded by mu
-}
-
 // Changed returns when the Health of the cluster may have changed since the last call. The first
 // call returns when a member has answered, or has failed to. The members report changes; the client
 // does not poll them. Errors: ErrTimeout and ErrCanceled when ctx ends. Only one goroutine at a
@@ -264,9 +253,8 @@ func (c *Client) Changed(ctx context.Context) error {
 // has ended.
 func (c *Client) awaitChange(ctx context.Context, address string) bool {
 	for ctx.Err() == nil {
-		c.versions.mu.Lock()
-		seen, known := c.versions.seen[address]
-		c.versions.mu.Unlock()
+		last, known := c.versions.Load(address)
+		seen, _ := last.(uint64)
 		longest := changeWait
 		if !known {
 			longest = 0
@@ -276,12 +264,7 @@ func (c *Client) awaitChange(ctx context.Context, address string) bool {
 			return false
 		}
 		if !known || now != seen {
-			c.versions.mu.Lock()
-			defer c.versions.mu.Unlock()
-			if c.versions.seen == nil {
-				c.versions.seen = make(map[string]uint64)
-			}
-			c.versions.seen[address] = now
+			c.versions.Store(address, now)
 			return true
 		}
 		wait.Sleep(ctx, changePause)

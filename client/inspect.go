@@ -12,11 +12,8 @@ import (
 )
 
 // inspect asks one member about itself, by name or client address, or any member for "".
-func inspect[M any, P interface {
-	*M
-	route.Response
-}](ctx context.Context, c *Client, member, method string, req proto.Message) (P, error) {
-	return invoke[M, P](ctx, c, route.Options{At: member, Local: true}, method, req)
+func inspect[M any](ctx context.Context, c *Client, member, method string, req proto.Message) (*M, error) {
+	return invoke[M](ctx, c, route.Options{At: member, Local: true}, method, req)
 }
 
 // slowBytesPerSecond is how fast a busy member reads, writes or sends its data, as LiveBytes counts it.
@@ -24,10 +21,9 @@ const slowBytesPerSecond = 4 << 20
 
 // invokeOnAllData is invoke for a request whose work grows with the member's data, and that cannot
 // report its progress. So its timeout grows with the data, too.
-func invokeOnAllData[M any, P interface {
-	*M
-	route.Response
-}](ctx context.Context, c *Client, o route.Options, method string, req proto.Message) (P, error) {
+func invokeOnAllData[M any](
+	ctx context.Context, c *Client, o route.Options, method string, req proto.Message,
+) (*M, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		s, err := c.Status(ctx, o.At)
 		if err != nil {
@@ -35,7 +31,7 @@ func invokeOnAllData[M any, P interface {
 		}
 		o.Timeout = max(o.Timeout, c.cfg.Timeout) + time.Duration((s.LiveBytes+s.HistoryBytes)/slowBytesPerSecond)*time.Second
 	}
-	return invoke[M, P](ctx, c, o, method, req)
+	return invoke[M](ctx, c, o, method, req)
 }
 
 // Log returns entries of a member's own log, committed or not. Errors: those of Status, and

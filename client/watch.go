@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"iter"
-	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -60,9 +59,7 @@ type Watch struct {
 	yielded  time.Time // the last time
 	waits    *backoff.ExponentialBackOff
 	used     bool
-
-	mu     sync.Mutex
-	stream *route.Stream[kvv1.WatchResponse] // guarded by mu; replaced when the watch continues on another member
+	stream   *route.Stream[kvv1.WatchResponse] // ends with ctx; replaced when the watch continues on another member
 }
 
 // Watch follows the changes of the keys in a range; the zero Range is all keys. It returns when a
@@ -128,15 +125,10 @@ func (w *Watch) open() error {
 		return err
 	}
 	if w.req.ProgressMs == uint64(quietPulse.Milliseconds()) {
-		s.Monitor(w.client.router, &w.client.monitors, 4*watchPulse)
+		s.Monitor(w.client.router, 4*watchPulse)
 	}
 	w.assembly.add(s.First) // which has no changes
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	w.stream = s
-	if w.ctx.Err() != nil {
-		s.Close() // Close was called before
-	}
 	return nil
 }
 
@@ -201,12 +193,7 @@ func (w *Watch) resume(err error) error {
 }
 
 // Close ends the watch. It may be called at any time, from any goroutine and repeatedly.
-func (w *Watch) Close() {
-	w.cancel()
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.stream.Close()
-}
+func (w *Watch) Close() { w.cancel() }
 
 // assembly puts the messages of a watch together to whole revisions. It holds at most one revision
 // that is incomplete, and does no I/O.

@@ -172,16 +172,13 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 	}
 }
 
-// spawn runs a function in the background, which must return when the session ends. It reports false, and does not run
-// the function, if the session has ended.
-func (s *Session) spawn(run func()) bool {
+// spawn runs a function in the background, unless the session has ended. The function must return when it ends.
+func (s *Session) spawn(run func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return false
+	if s.ctx.Err() == nil {
+		s.background.Go(run)
 	}
-	s.background.Go(run)
-	return true
 }
 
 // Lease returns the lease of the session. A key that is attached to it lives as long as the

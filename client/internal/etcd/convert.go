@@ -14,12 +14,16 @@ import (
 // signed converts a revision or a count. A number beyond etcd's range must not become negative, which means "none".
 func signed(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
 
-// span returns etcd's key and range end for a key or, if there is one, a range. The byte 0 is both the first key
-// and "no end".
+// span returns etcd's key and range end for a key or, if there is one, a range.
 func span(key []byte, r *kvv1.Range) (from, end []byte) {
 	if r == nil {
 		return key, nil
 	}
+	return spanOf(r)
+}
+
+// spanOf returns etcd's key and range end for a range; nil is all keys. The byte 0 is both the first key and "no end".
+func spanOf(r *kvv1.Range) (from, end []byte) {
 	from, end = r.GetFrom(), r.GetTo()
 	if len(from) == 0 {
 		from = []byte{0}
@@ -31,14 +35,6 @@ func span(key []byte, r *kvv1.Range) (from, end []byte) {
 		from, end = []byte{1}, []byte{1}
 	}
 	return from, end
-}
-
-// orAll returns the range of a request in which none means all keys.
-func orAll(r *kvv1.Range) *kvv1.Range {
-	if r == nil {
-		return new(kvv1.Range)
-	}
-	return r
 }
 
 func after(key []byte) []byte { return append(slices.Clip(key), 0) }
@@ -94,7 +90,7 @@ func rangeRequest(r *kvv1.ListRequest) *pb.RangeRequest {
 	q := &pb.RangeRequest{Limit: signed(r.Limit), Revision: signed(r.Revision), CountOnly: r.CountOnly,
 		MinModRevision: signed(r.MinModRevision), MaxModRevision: signed(r.MaxModRevision), SortTarget: sortTargets[r.SortBy],
 		MinCreateRevision: signed(r.MinCreateRevision), MaxCreateRevision: signed(r.MaxCreateRevision)}
-	q.Key, q.RangeEnd = span(nil, orAll(r.Range))
+	q.Key, q.RangeEnd = spanOf(r.Range)
 	if r.Reverse {
 		q.SortOrder = pb.RangeRequest_DESCEND
 	} else if q.SortTarget != pb.RangeRequest_KEY {

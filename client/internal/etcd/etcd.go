@@ -141,7 +141,7 @@ func (s *Servers) interceptStream(ctx context.Context, desc *grpc.StreamDesc, co
 	if err := srv.checkCluster(ctx); err != nil {
 		return nil, err
 	}
-	return newStream(ctx, func(ctx context.Context, req any, send sender) error { return srv.stream(ctx, method, req, send) }), nil
+	return &stream{ctx: ctx, server: srv, method: method, messages: make(chan proto.Message)}, nil
 }
 
 // set makes the message dst a copy of src.

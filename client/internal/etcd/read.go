@@ -56,7 +56,7 @@ func (s server) headerAt(ctx context.Context, h *pb.ResponseHeader, revision uin
 func (s server) list(ctx context.Context, r *kvv1.ListRequest, send sender) error {
 	q := &pb.RangeRequest{Revision: signed(r.Revision), Serializable: isStale(r.Consistency), CountOnly: r.CountOnly,
 		KeysOnly: r.KeysOnly && r.SortBy != kvv1.SortBy_SORT_BY_VALUE, Limit: firstPageKeys}
-	q.Key, q.RangeEnd = span(nil, orAll(r.Range))
+	q.Key, q.RangeEnd = spanOf(r.Range)
 	if q.KeysOnly {
 		q.Limit *= pageGrowth
 	}

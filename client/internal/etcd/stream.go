@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"io"
 
@@ -11,16 +12,13 @@ import (
 // sender passes a message to the receiver of a stream, and waits until that has taken it.
 type sender func(proto.Message) error
 
-// stream is a grpc.ClientStream with one request, which a function of this process answers.
+// stream is a grpc.ClientStream with one request, which server.stream answers.
 type stream struct {
 	ctx      context.Context
-	serve    func(ctx context.Context, req any, send sender) error
+	server   server
+	method   string
 	messages chan proto.Message
 	err      error // set before messages is closed
-}
-
-func newStream(ctx context.Context, serve func(context.Context, any, sender) error) *stream {
-	return &stream{ctx: ctx, serve: serve, messages: make(chan proto.Message)}
 }
 
 // SendMsg implements grpc.ClientStream.
@@ -30,9 +28,7 @@ func (s *stream) SendMsg(req any) error {
 		defer close(s.messages)
 		ctx, cancel := context.WithCancel(s.ctx)
 		defer cancel()
-		if s.err = translate(s.serve(ctx, req, s.send)); s.err == nil {
-			s.err = io.EOF
-		}
+		s.err = cmp.Or(translate(s.server.stream(ctx, s.method, req, s.send)), io.EOF)
 	}()
 	return nil
 }

@@ -222,9 +222,6 @@ func (s server) delete(ctx context.Context, r *kvv1.DeleteRequest) (*kvv1.Delete
 }
 
 func (s server) revert(ctx context.Context, r *kvv1.RevertRequest) (*kvv1.RevertResponse, error) {
-	if r.Revision == 0 {
-		return nil, kverr.ErrInvalid.Withf("the revision must not be 0")
-	}
 	old, err := s.get(aside(ctx), &kvv1.GetRequest{Key: r.Key, Revision: r.Revision})
 	if err != nil {
 		return nil, err

@@ -86,7 +86,7 @@ func ended(resp *pb.WatchResponse, next int64) error {
 func (s server) watch(ctx context.Context, r *kvv1.WatchRequest, send sender) error {
 	create := &pb.WatchCreateRequest{PrevKv: r.Prev, Fragment: true}
 	if create.Key = r.Key; len(r.Key) == 0 {
-		create.Key, create.RangeEnd = span(nil, orAll(r.Range))
+		create.Key, create.RangeEnd = spanOf(r.Range)
 	}
 	if r.NoPuts {
 		create.Filters = append(create.Filters, pb.WatchCreateRequest_NOPUT)

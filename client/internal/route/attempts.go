@@ -46,13 +46,8 @@ func (a *attempts) left(addresses []string) []string {
 	if len(a.tried) == 0 {
 		return addresses
 	}
-	var left []string
-	for _, address := range addresses {
-		if !slices.Contains(a.tried, address) {
-			left = append(left, address)
-		}
-	}
-	return left
+	wasTried := func(address string) bool { return slices.Contains(a.tried, address) }
+	return slices.DeleteFunc(slices.Clone(addresses), wasTried)
 }
 
 // restart begins another round.

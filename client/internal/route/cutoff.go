@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"kv/internal/wait"
 )
 
 // lastChance is the time that a read gets after its Cutoff has been reached. It lets the members that run answer,
@@ -53,11 +55,8 @@ func (r *Router) untilCutoff(ctx context.Context, q *request) (_ context.Context
 	}
 	running, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(c.reached, func() {
-		select {
-		case <-time.After(time.Until(earliest)):
-			cancel()
-		case <-running.Done():
-		}
+		wait.Sleep(running, time.Until(earliest))
+		cancel()
 	})
 	return expiring{ctx, running}, func(err error) {
 		defer cancel()

@@ -66,7 +66,7 @@ func (r *Router) askForLeader(ctx context.Context, address string) {
 		// A member that has missed the last election must not bring back the old leader.
 		if news := r.members.lookout.election.Load(); news == nil || l.GetTerm() >= news.term {
 			leader := kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}
-			r.members.noteLeaderFrom(leader, address)
+			r.members.noteLeader(leader, address)
 		}
 	}
 	_ = r.wait(ctx, time.Time{}, lookEvery, nil) // an error means that the Router is closed

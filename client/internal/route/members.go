@@ -265,11 +265,9 @@ func (m *members) answered(address string, q *request, h *kvv1.Header) (newLeade
 	return true, nil
 }
 
-// noteLeader notes a leader without a witness, as when a member has named it while it ended a stream.
-func (m *members) noteLeader(l kverr.Leader) { m.noteLeaderFrom(l, "") }
-
-// noteLeaderFrom notes a leader that the member at the address witness has named.
-func (m *members) noteLeaderFrom(l kverr.Leader, witness string) {
+// noteLeader notes a leader that the member at the address witness has named. A member that names it while it ends a
+// stream is no witness: then witness is "".
+func (m *members) noteLeader(l kverr.Leader, witness string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.noteLeaderLocked(l, witness)

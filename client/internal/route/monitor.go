@@ -8,27 +8,25 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// Monitors has the monitors of a Router's members. The zero value has none.
-type Monitors struct {
+// monitors has the monitors of a Router's members.
+type monitors struct {
 	mu        sync.Mutex
 	byAddress map[string]*monitor // guarded by mu
 }
 
 // monitor asks a member for its status, on behalf of streams that are too many to have a pulse each.
 type monitor struct {
-	streams int             // guarded by Monitors.mu
+	streams int             // guarded by monitors.mu
 	alive   context.Context // ends when the member is given up, or no stream is left
 	end     context.CancelFunc
 }
 
 // Monitor closes the stream when its member has not answered, or has known no leader, for the time silence. All
 // streams of a member share one request every quarter of that.
-func (s *Stream[M]) Monitor(r *Router, all *Monitors, silence time.Duration) {
+func (s *Stream[M]) Monitor(r *Router, silence time.Duration) {
+	all := &r.monitors
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.byAddress == nil {
-		all.byAddress = make(map[string]*monitor)
-	}
 	m := all.byAddress[s.Address]
 	if m == nil || m.alive.Err() != nil {
 		m = new(monitor)

@@ -82,7 +82,7 @@ func TestRoundTriesEachAddressOnce(t *testing.T) {
 				t.Fatalf("%s was asked twice", left[0])
 			}
 			e := kverr.ErrNotLeader.WithLeader(kverr.Leader{Name: "n", Address: address.Draw(t, "hint")})
-			m.noteLeader(*e.Leader)
+			m.noteLeader(*e.Leader, "")
 			m.doubt(left[0])
 			a.fail(left[0], e, decide(Read, e))
 		}
@@ -103,14 +103,14 @@ func newMembers(seeds ...string) *members { return &New(Config{Addresses: seeds}
 func TestLeaderOfHighestTermIsTriedFirst(t *testing.T) {
 	t.Parallel()
 	m := newMembers("a:1", "b:1")
-	m.noteLeader(kverr.Leader{Name: "b", Address: "b:1", Term: 5})
-	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 4})
-	m.noteLeader(kverr.Leader{Name: "x", Address: "junk", Term: 9})
+	m.noteLeader(kverr.Leader{Name: "b", Address: "b:1", Term: 5}, "")
+	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 4}, "")
+	m.noteLeader(kverr.Leader{Name: "x", Address: "junk", Term: 9}, "")
 	if got := m.order()[0]; got != "b:1" {
 		t.Errorf("first %s", got)
 	}
 	m.doubt("b:1")
-	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 4})
+	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 4}, "")
 	if a, ok := m.find("a"); !ok || a != "a:1" || m.order()[0] != "a:1" {
 		t.Errorf("after a doubt: %s, %v", a, m.order())
 	}
@@ -212,7 +212,7 @@ func TestAdvertisedAddressReplacesFailedOne(t *testing.T) {
 		t.Errorf("addresses %v", got)
 	}
 	m.doubt("given:1")
-	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 1})
+	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 1}, "")
 	if got := m.order(); !slices.Equal(got, []string{"a:1", "given:1"}) {
 		t.Errorf("after a failure: %v", got)
 	}

@@ -123,11 +123,7 @@ func (s *Stream[M]) Recv(timeout time.Duration) (_ *M, err error) {
 }
 
 // Close ends the stream. It may be called at any time, from any goroutine and repeatedly.
-func (s *Stream[M]) Close() {
-	if s != nil {
-		s.cancel()
-	}
-}
+func (s *Stream[M]) Close() { s.cancel() }
 
 // Resume waits until a stream that has ended with err can be opened again, preferably at another
 // address. It returns an error if there is no point in that, or when ctx or the Router ends.
@@ -138,7 +134,7 @@ func (r *Router) Resume(ctx context.Context, address string, err error, pause ti
 	}
 	r.members.doubt(address)
 	if e.Leader != nil {
-		r.members.noteLeader(*e.Leader)
+		r.members.noteLeader(*e.Leader, "")
 	}
 	if err := r.wait(ctx, time.Time{}, max(e.RetryAfter, pause), nil); err == ErrClosed {
 		return errClosed()

@@ -63,7 +63,7 @@ func (c *collector) headlineOfStatus(now condition.Condition) string {
 	for _, s := range c.members {
 		if !s.silent && s.log != nil {
 			answers++
-			told, term = told || s.status.Freshness.CommitIndex > 0, max(term, s.status.Leader.Term)
+			told, term = told || s.status.CommitIndex > 0, max(term, s.status.Leader.Term)
 		}
 	}
 	switch all := len(now.Members); {

@@ -51,12 +51,24 @@ type KeyValue struct {
 	Version uint64
 	// Lease is the lease that the key is attached to; 0 for none.
 	Lease LeaseID
+	// ModifiedAt is the time of the last change, by the leader's clock. It is zero if the time was not recorded: before
+	// cluster version 5, and on etcd.
+	ModifiedAt time.Time
+	// ModifiedBy is the user who made the last change. It is "(member)" for a member's certificate or the cluster's
+	// secret, and "(lease)" for a deletion by the expiry of a lease. Otherwise it is empty in an open cluster.
+	ModifiedBy string
 }
 
 // keyValueOf clips the value, because the values of a message share memory.
 func keyValueOf(key string, kv *kvv1.KeyValue) KeyValue {
-	return KeyValue{Key: key, Value: slices.Clip(kv.GetValue()), CreateRevision: kv.GetCreateRevision(), ModRevision: kv.GetModRevision(),
-		Version: kv.GetVersion(), Lease: LeaseID(kv.GetLease())}
+	out := KeyValue{
+		Key: key, Value: slices.Clip(kv.GetValue()), Version: kv.GetVersion(), Lease: LeaseID(kv.GetLease()),
+		CreateRevision: kv.GetCreateRevision(), ModRevision: kv.GetModRevision(), ModifiedBy: kv.GetModifiedBy(),
+	}
+	if at := kv.GetModifiedAt(); at != 0 {
+		out.ModifiedAt = time.Unix(0, at).UTC()
+	}
+	return out
 }
 
 // maybeKeyValue returns nil for nil.

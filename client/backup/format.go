@@ -25,6 +25,8 @@ import (
 //	{"keys":3,"leased":2,"locks":1,"left_out":1}
 //	{"sha256":"9c…"}
 //
+// A key has "modified_at" and "modified_by" if the store has recorded them. Only `kv init -from` keeps them.
+//
 // The header of a backup of a range has "from", "to" or both, and that of a stale one "stale_at".
 // Data that is not UTF-8 is in base64, with a name that ends in "_base64". `head -n -1 FILE |
 // sha256sum` computes the checksum. IDs are strings, because many programs round numbers of 64 bits.
@@ -139,6 +141,12 @@ func (w *writer) key(kv Key) {
 	w.number("version", kv.Version)
 	w.id("lease", uint64(kv.Lease))
 	w.time("expires", kv.Expires)
+	if !kv.ModifiedAt.IsZero() {
+		w.data("modified_at", kv.ModifiedAt.UTC().Format(time.RFC3339Nano))
+	}
+	if kv.ModifiedBy != "" {
+		w.data("modified_by", kv.ModifiedBy)
+	}
 	w.end()
 }
 

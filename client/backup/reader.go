@@ -261,6 +261,9 @@ type bodyLine struct {
 	ModRevision    uint64  `json:"mod_revision"`
 	Version        uint64  `json:"version"`
 
+	ModifiedAt time.Time `json:"modified_at"`
+	ModifiedBy string    `json:"modified_by"`
+
 	// Lease and Expires are also those of a line with a lease.
 	Lease   uint64     `json:"lease,string"`
 	Expires *time.Time `json:"expires"`
@@ -307,6 +310,7 @@ func (r *Reader) keyOf(l *bodyLine) (Key, error) {
 	kv := Key{KeyValue: client.KeyValue{
 		Value: l.ValueBase64, Lease: client.LeaseID(l.Lease),
 		CreateRevision: l.CreateRevision, ModRevision: l.ModRevision, Version: l.Version,
+		ModifiedAt: l.ModifiedAt, ModifiedBy: l.ModifiedBy,
 	}}
 	if kv.Key = string(l.KeyBase64); l.Key != nil {
 		kv.Key = *l.Key

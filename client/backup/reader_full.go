@@ -166,17 +166,25 @@ func (r *Reader) Parts() iter.Seq2[*kvv1.BackupPart, error] {
 				}
 				part, size = new(kvv1.BackupPart), 0
 			}
-			size += len(k.Key) + len(k.Value)
-			part.Kvs = append(part.Kvs, &kvv1.KeyValue{
-				Key: []byte(k.Key), Value: k.Value, Lease: uint64(k.Lease),
-				CreateRevision: k.CreateRevision, ModRevision: k.ModRevision, Version: k.Version,
-			})
+			size += len(k.Key) + len(k.Value) + len(k.ModifiedBy)
+			part.Kvs = append(part.Kvs, messageOf(k))
 		}
 		if err != nil {
 			part = nil
 		}
 		yield(part, err)
 	}
+}
+
+func messageOf(k Key) *kvv1.KeyValue {
+	kv := &kvv1.KeyValue{
+		Key: []byte(k.Key), Value: k.Value, Lease: uint64(k.Lease), ModifiedBy: k.ModifiedBy,
+		CreateRevision: k.CreateRevision, ModRevision: k.ModRevision, Version: k.Version,
+	}
+	if !k.ModifiedAt.IsZero() {
+		kv.ModifiedAt = k.ModifiedAt.UnixNano()
+	}
+	return kv
 }
 
 // yieldParts yields the head, the users and the leases, and decides which leases have expired.

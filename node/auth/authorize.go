@@ -40,7 +40,7 @@ func (c *Caller) Authorize(req any) error {
 		return c.require(len(c.user.GetGrants().GetWrite()) > 0, "may not write any key, and so may not create a lease")
 	case *kvv1.RevokeLeaseRequest, *kvv1.KeepAliveLeaseRequest, *kvv1.ListLeasesRequest,
 		*kvv1.StatusRequest, *kvv1.MembersRequest, // clients find the leader by them
-		*kvv1.ListUsersRequest, *kvv1.RenewRequest:
+		*kvv1.ListUsersRequest, *kvv1.RenewRequest, *kvv1.RevisionAtRequest:
 		return c.require(c.user != nil, "is not a user")
 	case *kvv1.LoginRequest, *kvv1.EnrollRequest: // the token decides
 		return nil

@@ -10,14 +10,19 @@ import (
 // FromBackup returns the first state of a new cluster with the contents of a full backup, as if the log entry with index
 // and term 1 had made it. It has no members and no history, its revision has jumped (see jump), and each lease has its whole
 // time to live. Errors: those of parts, and ErrCorruptSnapshot for a state that is not possible.
-func FromBackup(clusterID, clusterName string, head *kvv1.BackupHead, parts iter.Seq2[*kvv1.BackupPart, error]) (*Machine, error) {
+//
+// The cluster version must be at least 3. Below 5, the keys lose their times and authors.
+func FromBackup(
+	cluster *kvv1.SetClusterCommand, head *kvv1.BackupHead, parts iter.Seq2[*kvv1.BackupPart, error],
+) (*Machine, error) {
 	if head.GetRevision() > MaxJump {
 		return nil, fmt.Errorf("%w: revision %d is too high to continue above it", ErrCorruptSnapshot, head.GetRevision())
 	}
 	l, revision := &loader{in: new(recordReader), state: newState()}, head.GetRevision()+RevisionGap
+	format, version := (&summary{version: cluster.GetVersion()}).snapshotFormat()
 	if err := l.head(&kvv1.SnapshotState{
-		Format: 6, ClusterVersion: kvv1.Version3, // the leader raises it if all members support a higher one
-		ClusterId: clusterID, ClusterName: clusterName, AppliedIndex: 1, AppliedTerm: 1,
+		Format: format, ClusterVersion: version,
+		ClusterId: cluster.GetId(), ClusterName: cluster.GetName(), AppliedIndex: 1, AppliedTerm: 1,
 		Revision: revision, OldestRevision: revision, LastLease: revision,
 		QuotaBytes: head.GetQuotaBytes(), HistoryLimits: head.GetHistoryLimits(),
 	}); err != nil {
@@ -62,7 +67,11 @@ func (l *loader) backupPart(part *kvv1.BackupPart, revision uint64) error {
 		if kv.GetModRevision() > revision {
 			return l.in.corrupt("key %q is newer than the backup", kv.GetKey())
 		}
-		if err := l.item(ItemOf(kv)); err != nil {
+		it := ItemOf(kv)
+		if l.state.version < kvv1.Version5 {
+			it.stamp = stamp{}
+		}
+		if err := l.item(it); err != nil {
 			return err
 		}
 	}

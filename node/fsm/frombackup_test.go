@@ -22,7 +22,8 @@ func backupOf(t testing.TB, text string) *kvv1.BackupPart {
 }
 
 func fromPart(part *kvv1.BackupPart) (*Machine, error) {
-	return FromBackup("id", "name", part.GetHead(), func(yield func(*kvv1.BackupPart, error) bool) { yield(part, nil) })
+	cluster := &kvv1.SetClusterCommand{Id: "id", Name: "name", Version: kvv1.ProtocolVersion}
+	return FromBackup(cluster, part.GetHead(), func(yield func(*kvv1.BackupPart, error) bool) { yield(part, nil) })
 }
 
 func TestFromBackup(t *testing.T) {

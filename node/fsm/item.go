@@ -21,6 +21,7 @@ type Item struct {
 	Version uint64
 	// Lease is the ID of the lease that the key is attached to, 0 for none.
 	Lease uint64
+	stamp
 
 	// older is the version that this one replaced. It is set to nil once the history is
 	// compacted up to this version and no view needs the older one; see keysAt.
@@ -86,7 +87,7 @@ func ItemOf(kv *kvv1.KeyValue) *Item {
 	}
 	return &Item{
 		Key: string(kv.GetKey()), Value: kv.GetValue(), CreateRevision: kv.GetCreateRevision(), ModRevision: kv.GetModRevision(),
-		Version: kv.GetVersion(), Lease: kv.GetLease(),
+		Version: kv.GetVersion(), Lease: kv.GetLease(), stamp: newStamp(kv.GetModifiedAt(), kv.GetModifiedBy()),
 	}
 }
 
@@ -96,15 +97,16 @@ func (it *Item) Message(keysOnly bool) *kvv1.KeyValue {
 	if it == nil {
 		return nil
 	}
-	kv := &kvv1.KeyValue{
-		Key:            []byte(it.Key),
-		CreateRevision: it.CreateRevision,
-		ModRevision:    it.ModRevision,
-		Version:        it.Version,
-		Lease:          it.Lease,
-	}
+	kv := &kvv1.KeyValue{Key: []byte(it.Key)}
+	it.Fill(kv, keysOnly)
+	return kv
+}
+
+// Fill is Message for a caller that has made the message and its key.
+func (it *Item) Fill(kv *kvv1.KeyValue, keysOnly bool) {
+	kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease = it.CreateRevision, it.ModRevision, it.Version, it.Lease
+	kv.ModifiedAt, kv.ModifiedBy = it.time, it.author()
 	if !keysOnly {
 		kv.Value = it.Value
 	}
-	return kv
 }

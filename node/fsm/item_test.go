@@ -28,10 +28,10 @@ func TestItemMessages(t *testing.T) {
 	}
 }
 
-// An item fits into the allocator's size of 80 bytes. The next one is 96.
+// An item fits into the allocator's size of 96 bytes. The next one is 112.
 func TestItemsAreSmall(t *testing.T) {
 	t.Parallel()
-	if n := unsafe.Sizeof(Item{}); n > 80 {
+	if n := unsafe.Sizeof(Item{}); n > 96 {
 		t.Errorf("an item has %d bytes", n)
 	}
 }

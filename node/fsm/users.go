@@ -16,6 +16,8 @@ const (
 	maxTokens = 4096
 	// maxUserKeys is the number of logins of a user. One more ends the oldest.
 	maxUserKeys = 64
+	// maxRemovedUsers is the number of removed users whose names are kept. One more ends the oldest.
+	maxRemovedUsers = 256
 )
 
 // Users is the user table of a secured cluster, with the tokens. It is immutable, and so are its messages: a
@@ -23,6 +25,9 @@ const (
 type Users struct {
 	users  []*kvv1.User  // by name
 	tokens []*kvv1.Token // by hash
+	// removed has the names and IDs of the users who were removed last. A write can follow the removal of its user in
+	// the log, and its versions still need the name.
+	removed []*kvv1.User
 }
 
 // Users returns the current user table.
@@ -37,6 +42,16 @@ func (u Users) User(name string) *kvv1.User {
 		return u.users[i]
 	}
 	return nil
+}
+
+// nameOf returns the name of the user with an ID, "" if that is not known.
+func (u Users) nameOf(id uint64) string {
+	for _, user := range slices.Concat(u.users, u.removed) {
+		if user.GetId() == id {
+			return user.GetName()
+		}
+	}
+	return ""
 }
 
 func (u Users) findUser(name string) (int, bool) {
@@ -95,10 +110,14 @@ func (u *Users) setGrants(c *kvv1.SetGrantsCommand) error {
 	})
 }
 
-func (u *Users) remove(name string) error {
+func (u *Users) remove(name string, version uint32) error {
 	i, ok := u.findUser(name)
 	if !ok {
 		return ErrUserNotFound
+	}
+	if version >= kvv1.Version5 {
+		kept := u.removed[max(0, len(u.removed)+1-maxRemovedUsers):]
+		u.removed = append(slices.Clone(kept), &kvv1.User{Name: u.users[i].GetName(), Id: u.users[i].GetId()})
 	}
 	u.users = slices.Delete(slices.Clone(u.users), i, i+1)
 	u.dropTokens(func(t *kvv1.Token) bool { return t.GetUser() == name })

@@ -12,12 +12,16 @@ import kvv1 "kv/proto/kv/v1"
 //	                                          lease a checkpoint, and writes snapshots of format 6
 //	4        see NeededVersion                lets users share a migrated lease (migrated.go), keeps
 //	                                          tombstones (resume.go), and writes snapshots of format 7
+//	5        see NeededVersion                gives each version of a key its time and author (stamp.go,
+//	                                          times.go), and writes snapshots of format 8
 
 // NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
 // there may be members that would stop at the command. The command that raises the version is an
 // exception: the leader proposes it once all members support the new one.
 func NeededVersion(c *kvv1.Command) uint32 {
 	switch {
+	case c.GetByMember():
+		return kvv1.Version5
 	case c.GetGrantLease().GetMigrated(), c.GetAutomatic():
 		return kvv1.Version4
 	case c.GetCompact().GetAdvance(), c.GetSetCluster().GetRecovered(), c.GetCheckpointLeases() != nil, c.GetSetHistoryLimits() != nil:
@@ -25,6 +29,9 @@ func NeededVersion(c *kvv1.Command) uint32 {
 	}
 	return kvv1.Version2
 }
+
+// CreatesKeys reports whether a command may create the first key of a store.
+func CreatesKeys(c *kvv1.Command) bool { return c.GetPut() != nil || c.GetTxn() != nil }
 
 // Version returns the cluster version.
 func (m *Machine) Version() uint32 { return m.head.Load().version }
@@ -54,6 +61,8 @@ func (s *summary) snapshotFormat() (format, version uint32) {
 		return 5, 0
 	case kvv1.Version3:
 		return 6, s.version
+	case kvv1.Version4:
+		return 7, s.version
 	}
 	return SnapshotFormat, s.version
 }

@@ -39,7 +39,10 @@ func (g *VersionGate) Check(c *kvv1.Command) error {
 	if g.newest.Load() {
 		return nil
 	}
+	id, _ := g.Machine.Cluster()
 	switch version, needed := g.Machine.Version(), fsm.NeededVersion(c); {
+	case id == "" && fsm.CreatesKeys(c): // the command that names a new cluster raises its version, so that writes get times
+		return kverr.ErrNoLeader.Withf("the cluster was just created and is not ready yet")
 	case version >= needed:
 		return nil
 	case version == kvv1.Version1: // no entry may come before the term marker, which ends that version

@@ -70,10 +70,7 @@ func nextPage(items []*fsm.Item, keysOnly bool) []*kvv1.KeyValue {
 		kv := &block[i]
 		keys = append(keys, it.Key...)
 		kv.Key, keys = slices.Clip(keys), keys[len(keys):]
-		kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease = it.CreateRevision, it.ModRevision, it.Version, it.Lease
-		if !keysOnly {
-			kv.Value = it.Value
-		}
+		it.Fill(kv, keysOnly)
 		page[i] = kv
 	}
 	return page

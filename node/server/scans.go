@@ -32,8 +32,11 @@ func (s *KV) beginScan(ctx context.Context, req proto.Message) (end func(), err 
 
 // keysVisited estimates from the current state how many keys or versions the ranges of a request have.
 func (s *KV) keysVisited(req proto.Message) (keys int64) {
-	if history, ok := req.(*kvv1.HistoryRequest); ok {
-		return atMost(history.GetLimit(), s.Machine.Stats().HistoryChanges)
+	switch req := req.(type) {
+	case *kvv1.HistoryRequest:
+		return atMost(req.GetLimit(), s.Machine.Stats().HistoryChanges)
+	case *kvv1.RevisionAtRequest:
+		return int64(s.Machine.Stats().HistoryChanges)
 	}
 	if !hasRange(req) {
 		return 0

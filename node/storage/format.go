@@ -16,8 +16,9 @@ const (
 	format1 = 1 // see format1.go
 	format5 = 5 // cluster version 2; a new directory has it
 	format6 = 6 // cluster version 3
-	// DataFormat is the newest format, that of cluster version 4.
-	DataFormat = 7
+	format7 = 7 // cluster version 4
+	// DataFormat is the newest format, that of cluster version 5.
+	DataFormat = 8
 )
 
 func formatText(format uint32) string { return fmt.Sprintf("kv data format %d\n", format) }
@@ -57,14 +58,16 @@ func (d *Dir) lostFormat(problem string) error {
 // UseNewestFormat gives the directory the format DataFormat, so that older releases refuse it.
 func (d *Dir) UseNewestFormat() error { return d.raiseFormat(DataFormat) }
 
-// HasNewestFormat reports whether the directory has the format DataFormat.
-func (d *Dir) HasNewestFormat() bool { return d.format.Load() == DataFormat }
+// PredatesVersion4 reports whether the directory has the format of a cluster version below 4.
+func (d *Dir) PredatesVersion4() bool { return d.format.Load() < format7 }
 
 // UseFormatOf gives the directory the format of a cluster version, so that releases without that version refuse it.
 func (d *Dir) UseFormatOf(clusterVersion uint32) error {
 	switch {
-	case clusterVersion >= kvv1.Version4:
+	case clusterVersion >= kvv1.Version5:
 		return d.raiseFormat(DataFormat)
+	case clusterVersion == kvv1.Version4:
+		return d.raiseFormat(format7)
 	case clusterVersion == kvv1.Version3:
 		return d.raiseFormat(format6)
 	}

@@ -177,6 +177,8 @@ func (s server) unary(ctx context.Context, method string, req any) (proto.Messag
 		return s.txn(ctx, r)
 	case *kvv1.RevertRequest:
 		return s.revert(ctx, r)
+	case *kvv1.RevisionAtRequest:
+		return nil, kverr.ErrUnsupported.Withf("etcd does not record times, so give a revision in place of the time")
 	case *kvv1.CompactRequest:
 		return s.compact(ctx, r)
 	case *kvv1.GrantLeaseRequest:

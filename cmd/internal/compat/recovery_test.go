@@ -19,10 +19,10 @@ func TestRecoveryBetweenUpgrades(t *testing.T) {
 			r.startRelease()
 			r.finish("founded")
 
-			r.restartEach(current)
+			r.restartEach(current, keepsWayBack)
 			r.finish("upgraded")
-			r.restartEach(current) // so that this version, too, is ended by both signals
-			r.restartEach(release)
+			r.restartEach(current, keepsWayBack) // so that this version, too, is ended by both signals
+			r.restartEach(release, "")
 			r.finish("downgraded")
 
 			r.recoverFromFirst()
@@ -30,7 +30,7 @@ func TestRecoveryBetweenUpgrades(t *testing.T) {
 			r.join("n4", release)
 			r.finish("joined")
 
-			r.restartEach(current)
+			r.restartEach(current, "")
 			r.finish("upgraded-again")
 			r.join("n5", current)
 			r.finish("joined-again")
@@ -92,11 +92,11 @@ func (s *stages) endAll() {
 	}
 }
 
-func (s *stages) restartEach(program string) {
+func (s *stages) restartEach(program, flags string) {
 	s.t.Helper()
 	for _, m := range s.members {
 		s.end(m)
-		m.start(program, "")
+		m.start(program, flags)
 		s.awaitVoters()
 	}
 }

@@ -3,6 +3,7 @@ package compat
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,6 +27,9 @@ type upgrade struct {
 	history          *check.History
 }
 
+// keepsWayBack is the flag with which a cluster stays at the version of the release.
+const keepsWayBack = "-max-cluster-version 4"
+
 // A cluster of the release is upgraded member by member, as the manual says. Clients of both versions write all the
 // time. One run has a delay between the members, at which leaders pipeline their appends.
 func TestRollingUpgrade(t *testing.T) {
@@ -44,7 +48,7 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(n3, current, "")
 			u.ask(current, "transfer n3") // a new leader with old followers
 			u.restart(n2, current, "")
-			u.restart(n1, current, "")
+			u.restart(n1, current, keepsWayBack)
 			u.ask(current, "put held 1")
 			u.ask(current, "snapshot n3") // for the release to read
 
@@ -54,6 +58,11 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(n3, current, "")
 
 			u.expectAdmission()
+			u.restart(n1, current, "")
+			u.expectTimes(false) // n4 runs the release
+			u.restart(u.members[3], current, "")
+			u.expectTimes(true)
+			u.expectRefusal(n2)
 			u.expectKeys(stopOldWriter())
 			u.expectNoLoss()
 		})
@@ -160,6 +169,7 @@ func (u *upgrade) restart(m *member, program, flags string) {
 	m.start(program, flags)
 	u.awaitVoters()
 	u.awaitWrites()
+	u.ask(u.current, "diff")
 }
 
 // startOldWriter writes new keys with the program of the release. The returned function stops that, and returns the
@@ -208,6 +218,34 @@ func (u *upgrade) expectAdmission() {
 	m := u.newJoiner("n4").behind(u.roundTrip)
 	m.start(u.release, "-join "+u.members[0].address)
 	u.members = append(u.members, m)
+	u.awaitVoters()
+}
+
+// expectTimes checks that a write of the release's client gets a time, or gets none.
+func (u *upgrade) expectTimes(areRecorded bool) {
+	u.t.Helper()
+	u.await(fmt.Sprint("times to be recorded: ", areRecorded), func() bool {
+		var key struct {
+			At string `json:"modified_at"`
+		}
+		u.ask(u.release, "put timed v")
+		return u.decode(u.current, "get timed", &key) && (key.At != "") == areRecorded
+	})
+}
+
+// expectRefusal checks that the release neither opens the data directory of a member nor joins the cluster.
+func (u *upgrade) expectRefusal(m *member) {
+	u.t.Helper()
+	m.stop()
+	for node, flags := range map[*member]string{m: "", u.newJoiner("n5"): "-join " + u.members[0].address} {
+		node.start(u.release, flags)
+		err := node.process.Wait()
+		log, _ := os.ReadFile(node.logFile())
+		if node.process = nil; err == nil || !strings.Contains(strings.ToLower(string(tail(log))), "upgrade") {
+			u.t.Errorf("the release as %s ends with %v:\n%s", node.name, err, tail(log))
+		}
+	}
+	m.start(u.current, "")
 	u.awaitVoters()
 }
 

@@ -148,7 +148,8 @@ func (s *Service) restore(stream grpc.ClientStreamingServer[kvv1.FoundRequest, k
 	}
 	in := bufio.NewReaderSize(&chunkReader{stream: stream}, chunkBytes)
 	cluster.ID = restoredID(cluster.ID, head)
-	state, err := fsm.FromBackup(cluster.ID, cluster.Name, head, func(yield func(*kvv1.BackupPart, error) bool) {
+	set := &kvv1.SetClusterCommand{Id: cluster.ID, Name: cluster.Name, Version: s.MaxClusterVersion}
+	state, err := fsm.FromBackup(set, head, func(yield func(*kvv1.BackupPart, error) bool) {
 		for {
 			part := new(kvv1.BackupPart)
 			err := protodelim.UnmarshalOptions{MaxSize: maxPartBytes}.UnmarshalFrom(in, part)

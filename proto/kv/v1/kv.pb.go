@@ -28,7 +28,7 @@ type Change_Kind int32
 const (
 	Change_KIND_UNSPECIFIED Change_Kind = 0
 	Change_KIND_PUT         Change_Kind = 1
-	// kv has the key and, as its mod revision, the revision of the deletion.
+	// kv has the key, and the revision, the time and the author of the deletion.
 	Change_KIND_DELETE Change_Kind = 2
 )
 
@@ -277,6 +277,151 @@ func (x *HistoryResponse) GetFreshness() *Freshness {
 	return nil
 }
 
+type RevisionAtRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to When:
+	//
+	//	*RevisionAtRequest_Time
+	//	*RevisionAtRequest_Ago
+	When          isRevisionAtRequest_When `protobuf_oneof:"when"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevisionAtRequest) Reset() {
+	*x = RevisionAtRequest{}
+	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevisionAtRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevisionAtRequest) ProtoMessage() {}
+
+func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevisionAtRequest.ProtoReflect.Descriptor instead.
+func (*RevisionAtRequest) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *RevisionAtRequest) GetWhen() isRevisionAtRequest_When {
+	if x != nil {
+		return x.When
+	}
+	return nil
+}
+
+func (x *RevisionAtRequest) GetTime() int64 {
+	if x != nil {
+		if x, ok := x.When.(*RevisionAtRequest_Time); ok {
+			return x.Time
+		}
+	}
+	return 0
+}
+
+func (x *RevisionAtRequest) GetAgo() int64 {
+	if x != nil {
+		if x, ok := x.When.(*RevisionAtRequest_Ago); ok {
+			return x.Ago
+		}
+	}
+	return 0
+}
+
+type isRevisionAtRequest_When interface {
+	isRevisionAtRequest_When()
+}
+
+type RevisionAtRequest_Time struct {
+	// Unix time in nanoseconds.
+	Time int64 `protobuf:"fixed64,1,opt,name=time,proto3,oneof"`
+}
+
+type RevisionAtRequest_Ago struct {
+	// So many nanoseconds before now, by the leader's clock.
+	Ago int64 `protobuf:"varint,2,opt,name=ago,proto3,oneof"`
+}
+
+func (*RevisionAtRequest_Time) isRevisionAtRequest_When() {}
+
+func (*RevisionAtRequest_Ago) isRevisionAtRequest_When() {}
+
+type RevisionAtResponse struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Header   *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The time that was asked for, as Unix time in nanoseconds.
+	Time          int64 `protobuf:"fixed64,3,opt,name=time,proto3" json:"time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevisionAtResponse) Reset() {
+	*x = RevisionAtResponse{}
+	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevisionAtResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevisionAtResponse) ProtoMessage() {}
+
+func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevisionAtResponse.ProtoReflect.Descriptor instead.
+func (*RevisionAtResponse) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *RevisionAtResponse) GetHeader() *Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *RevisionAtResponse) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *RevisionAtResponse) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Either a key or a range; without both, all keys.
@@ -302,7 +447,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +459,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +472,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WatchRequest) GetKey() []byte {
@@ -407,7 +552,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -419,7 +564,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -432,7 +577,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WatchResponse) GetHeader() *Header {
@@ -478,7 +623,15 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12'\n" +
 	"\x0foldest_revision\x18\x03 \x01(\x04R\x0eoldestRevision\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x12.\n" +
-	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"\xab\x02\n" +
+	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"E\n" +
+	"\x11RevisionAtRequest\x12\x14\n" +
+	"\x04time\x18\x01 \x01(\x10H\x00R\x04time\x12\x12\n" +
+	"\x03ago\x18\x02 \x01(\x03H\x00R\x03agoB\x06\n" +
+	"\x04when\"k\n" +
+	"\x12RevisionAtResponse\x12%\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
+	"\x04time\x18\x03 \x01(\x10R\x04time\"\xab\x02\n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\"\n" +
 	"\x05range\x18\x02 \x01(\v2\f.kv.v1.RangeR\x05range\x12%\n" +
@@ -494,14 +647,16 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\rWatchResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more2\x96\x04\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more2\xd9\x04\n" +
 	"\x02KV\x12,\n" +
 	"\x03Put\x12\x11.kv.v1.PutRequest\x1a\x12.kv.v1.PutResponse\x12,\n" +
 	"\x03Get\x12\x11.kv.v1.GetRequest\x1a\x12.kv.v1.GetResponse\x125\n" +
 	"\x06Delete\x12\x14.kv.v1.DeleteRequest\x1a\x15.kv.v1.DeleteResponse\x121\n" +
 	"\x04List\x12\x12.kv.v1.ListRequest\x1a\x13.kv.v1.ListResponse0\x01\x12,\n" +
 	"\x03Txn\x12\x11.kv.v1.TxnRequest\x1a\x12.kv.v1.TxnResponse\x12:\n" +
-	"\aHistory\x12\x15.kv.v1.HistoryRequest\x1a\x16.kv.v1.HistoryResponse0\x01\x125\n" +
+	"\aHistory\x12\x15.kv.v1.HistoryRequest\x1a\x16.kv.v1.HistoryResponse0\x01\x12A\n" +
+	"\n" +
+	"RevisionAt\x12\x18.kv.v1.RevisionAtRequest\x1a\x19.kv.v1.RevisionAtResponse\x125\n" +
 	"\x06Revert\x12\x14.kv.v1.RevertRequest\x1a\x15.kv.v1.RevertResponse\x128\n" +
 	"\aCompact\x12\x15.kv.v1.CompactRequest\x1a\x16.kv.v1.CompactResponse\x124\n" +
 	"\x05Watch\x12\x13.kv.v1.WatchRequest\x1a\x14.kv.v1.WatchResponse0\x01\x129\n" +
@@ -520,73 +675,78 @@ func file_kv_v1_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_kv_v1_kv_proto_goTypes = []any{
-	(Change_Kind)(0),        // 0: kv.v1.Change.Kind
-	(*Change)(nil),          // 1: kv.v1.Change
-	(*HistoryRequest)(nil),  // 2: kv.v1.HistoryRequest
-	(*HistoryResponse)(nil), // 3: kv.v1.HistoryResponse
-	(*WatchRequest)(nil),    // 4: kv.v1.WatchRequest
-	(*WatchResponse)(nil),   // 5: kv.v1.WatchResponse
-	(*KeyValue)(nil),        // 6: kv.v1.KeyValue
-	(Consistency)(0),        // 7: kv.v1.Consistency
-	(*Header)(nil),          // 8: kv.v1.Header
-	(*Freshness)(nil),       // 9: kv.v1.Freshness
-	(*Range)(nil),           // 10: kv.v1.Range
-	(*PutRequest)(nil),      // 11: kv.v1.PutRequest
-	(*GetRequest)(nil),      // 12: kv.v1.GetRequest
-	(*DeleteRequest)(nil),   // 13: kv.v1.DeleteRequest
-	(*ListRequest)(nil),     // 14: kv.v1.ListRequest
-	(*TxnRequest)(nil),      // 15: kv.v1.TxnRequest
-	(*RevertRequest)(nil),   // 16: kv.v1.RevertRequest
-	(*CompactRequest)(nil),  // 17: kv.v1.CompactRequest
-	(*StreamRequest)(nil),   // 18: kv.v1.StreamRequest
-	(*PutResponse)(nil),     // 19: kv.v1.PutResponse
-	(*GetResponse)(nil),     // 20: kv.v1.GetResponse
-	(*DeleteResponse)(nil),  // 21: kv.v1.DeleteResponse
-	(*ListResponse)(nil),    // 22: kv.v1.ListResponse
-	(*TxnResponse)(nil),     // 23: kv.v1.TxnResponse
-	(*RevertResponse)(nil),  // 24: kv.v1.RevertResponse
-	(*CompactResponse)(nil), // 25: kv.v1.CompactResponse
-	(*StreamResponse)(nil),  // 26: kv.v1.StreamResponse
+	(Change_Kind)(0),           // 0: kv.v1.Change.Kind
+	(*Change)(nil),             // 1: kv.v1.Change
+	(*HistoryRequest)(nil),     // 2: kv.v1.HistoryRequest
+	(*HistoryResponse)(nil),    // 3: kv.v1.HistoryResponse
+	(*RevisionAtRequest)(nil),  // 4: kv.v1.RevisionAtRequest
+	(*RevisionAtResponse)(nil), // 5: kv.v1.RevisionAtResponse
+	(*WatchRequest)(nil),       // 6: kv.v1.WatchRequest
+	(*WatchResponse)(nil),      // 7: kv.v1.WatchResponse
+	(*KeyValue)(nil),           // 8: kv.v1.KeyValue
+	(Consistency)(0),           // 9: kv.v1.Consistency
+	(*Header)(nil),             // 10: kv.v1.Header
+	(*Freshness)(nil),          // 11: kv.v1.Freshness
+	(*Range)(nil),              // 12: kv.v1.Range
+	(*PutRequest)(nil),         // 13: kv.v1.PutRequest
+	(*GetRequest)(nil),         // 14: kv.v1.GetRequest
+	(*DeleteRequest)(nil),      // 15: kv.v1.DeleteRequest
+	(*ListRequest)(nil),        // 16: kv.v1.ListRequest
+	(*TxnRequest)(nil),         // 17: kv.v1.TxnRequest
+	(*RevertRequest)(nil),      // 18: kv.v1.RevertRequest
+	(*CompactRequest)(nil),     // 19: kv.v1.CompactRequest
+	(*StreamRequest)(nil),      // 20: kv.v1.StreamRequest
+	(*PutResponse)(nil),        // 21: kv.v1.PutResponse
+	(*GetResponse)(nil),        // 22: kv.v1.GetResponse
+	(*DeleteResponse)(nil),     // 23: kv.v1.DeleteResponse
+	(*ListResponse)(nil),       // 24: kv.v1.ListResponse
+	(*TxnResponse)(nil),        // 25: kv.v1.TxnResponse
+	(*RevertResponse)(nil),     // 26: kv.v1.RevertResponse
+	(*CompactResponse)(nil),    // 27: kv.v1.CompactResponse
+	(*StreamResponse)(nil),     // 28: kv.v1.StreamResponse
 }
 var file_kv_v1_kv_proto_depIdxs = []int32{
 	0,  // 0: kv.v1.Change.kind:type_name -> kv.v1.Change.Kind
-	6,  // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
-	6,  // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
-	7,  // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
-	8,  // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
+	8,  // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
+	8,  // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
+	9,  // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
+	10, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
 	1,  // 5: kv.v1.HistoryResponse.changes:type_name -> kv.v1.Change
-	9,  // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
-	10, // 7: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
-	7,  // 8: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
-	8,  // 9: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
-	1,  // 10: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
-	11, // 11: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
-	12, // 12: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
-	13, // 13: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
-	14, // 14: kv.v1.KV.List:input_type -> kv.v1.ListRequest
-	15, // 15: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
-	2,  // 16: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
-	16, // 17: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
-	17, // 18: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
-	4,  // 19: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
-	18, // 20: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
-	19, // 21: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
-	20, // 22: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
-	21, // 23: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
-	22, // 24: kv.v1.KV.List:output_type -> kv.v1.ListResponse
-	23, // 25: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
-	3,  // 26: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
-	24, // 27: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
-	25, // 28: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
-	5,  // 29: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
-	26, // 30: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
-	21, // [21:31] is the sub-list for method output_type
-	11, // [11:21] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	11, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
+	10, // 7: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
+	12, // 8: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
+	9,  // 9: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
+	10, // 10: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
+	1,  // 11: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
+	13, // 12: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
+	14, // 13: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
+	15, // 14: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
+	16, // 15: kv.v1.KV.List:input_type -> kv.v1.ListRequest
+	17, // 16: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
+	2,  // 17: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
+	4,  // 18: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
+	18, // 19: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
+	19, // 20: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
+	6,  // 21: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
+	20, // 22: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
+	21, // 23: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
+	22, // 24: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
+	23, // 25: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
+	24, // 26: kv.v1.KV.List:output_type -> kv.v1.ListResponse
+	25, // 27: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
+	3,  // 28: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
+	5,  // 29: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
+	26, // 30: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
+	27, // 31: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
+	7,  // 32: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
+	28, // 33: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
+	23, // [23:34] is the sub-list for method output_type
+	12, // [12:23] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_kv_proto_init() }
@@ -595,13 +755,17 @@ func file_kv_v1_kv_proto_init() {
 		return
 	}
 	file_kv_v1_operation_proto_init()
+	file_kv_v1_kv_proto_msgTypes[3].OneofWrappers = []any{
+		(*RevisionAtRequest_Time)(nil),
+		(*RevisionAtRequest_Ago)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_kv_proto_rawDesc), len(file_kv_v1_kv_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

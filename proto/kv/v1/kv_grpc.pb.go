@@ -21,16 +21,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	KV_Put_FullMethodName     = "/kv.v1.KV/Put"
-	KV_Get_FullMethodName     = "/kv.v1.KV/Get"
-	KV_Delete_FullMethodName  = "/kv.v1.KV/Delete"
-	KV_List_FullMethodName    = "/kv.v1.KV/List"
-	KV_Txn_FullMethodName     = "/kv.v1.KV/Txn"
-	KV_History_FullMethodName = "/kv.v1.KV/History"
-	KV_Revert_FullMethodName  = "/kv.v1.KV/Revert"
-	KV_Compact_FullMethodName = "/kv.v1.KV/Compact"
-	KV_Watch_FullMethodName   = "/kv.v1.KV/Watch"
-	KV_Stream_FullMethodName  = "/kv.v1.KV/Stream"
+	KV_Put_FullMethodName        = "/kv.v1.KV/Put"
+	KV_Get_FullMethodName        = "/kv.v1.KV/Get"
+	KV_Delete_FullMethodName     = "/kv.v1.KV/Delete"
+	KV_List_FullMethodName       = "/kv.v1.KV/List"
+	KV_Txn_FullMethodName        = "/kv.v1.KV/Txn"
+	KV_History_FullMethodName    = "/kv.v1.KV/History"
+	KV_RevisionAt_FullMethodName = "/kv.v1.KV/RevisionAt"
+	KV_Revert_FullMethodName     = "/kv.v1.KV/Revert"
+	KV_Compact_FullMethodName    = "/kv.v1.KV/Compact"
+	KV_Watch_FullMethodName      = "/kv.v1.KV/Watch"
+	KV_Stream_FullMethodName     = "/kv.v1.KV/Stream"
 )
 
 // KVClient is the client API for KV service.
@@ -53,6 +54,9 @@ type KVClient interface {
 	Txn(ctx context.Context, in *TxnRequest, opts ...grpc.CallOption) (*TxnResponse, error)
 	// History streams the versions of a key that are kept, newest first.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HistoryResponse], error)
+	// RevisionAt returns the revision that the store had at a time. It fails with COMPACTED for a time before the history
+	// or without a record, and with INVALID for a time in the future, or one that could mean several revisions.
+	RevisionAt(ctx context.Context, in *RevisionAtRequest, opts ...grpc.CallOption) (*RevisionAtResponse, error)
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
 	// then. The key has no lease afterwards. To keep its lease, read the old version and put it.
 	Revert(ctx context.Context, in *RevertRequest, opts ...grpc.CallOption) (*RevertResponse, error)
@@ -154,6 +158,16 @@ func (c *kVClient) History(ctx context.Context, in *HistoryRequest, opts ...grpc
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KV_HistoryClient = grpc.ServerStreamingClient[HistoryResponse]
 
+func (c *kVClient) RevisionAt(ctx context.Context, in *RevisionAtRequest, opts ...grpc.CallOption) (*RevisionAtResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RevisionAtResponse)
+	err := c.cc.Invoke(ctx, KV_RevisionAt_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *kVClient) Revert(ctx context.Context, in *RevertRequest, opts ...grpc.CallOption) (*RevertResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevertResponse)
@@ -226,6 +240,9 @@ type KVServer interface {
 	Txn(context.Context, *TxnRequest) (*TxnResponse, error)
 	// History streams the versions of a key that are kept, newest first.
 	History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error
+	// RevisionAt returns the revision that the store had at a time. It fails with COMPACTED for a time before the history
+	// or without a record, and with INVALID for a time in the future, or one that could mean several revisions.
+	RevisionAt(context.Context, *RevisionAtRequest) (*RevisionAtResponse, error)
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
 	// then. The key has no lease afterwards. To keep its lease, read the old version and put it.
 	Revert(context.Context, *RevertRequest) (*RevertResponse, error)
@@ -265,6 +282,9 @@ func (UnimplementedKVServer) Txn(context.Context, *TxnRequest) (*TxnResponse, er
 }
 func (UnimplementedKVServer) History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error {
 	return status.Error(codes.Unimplemented, "method History not implemented")
+}
+func (UnimplementedKVServer) RevisionAt(context.Context, *RevisionAtRequest) (*RevisionAtResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RevisionAt not implemented")
 }
 func (UnimplementedKVServer) Revert(context.Context, *RevertRequest) (*RevertResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Revert not implemented")
@@ -392,6 +412,24 @@ func _KV_History_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KV_HistoryServer = grpc.ServerStreamingServer[HistoryResponse]
 
+func _KV_RevisionAt_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RevisionAtRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(KVServer).RevisionAt(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: KV_RevisionAt_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(KVServer).RevisionAt(ctx, req.(*RevisionAtRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _KV_Revert_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RevertRequest)
 	if err := dec(in); err != nil {
@@ -468,6 +506,10 @@ var KV_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Txn",
 			Handler:    _KV_Txn_Handler,
+		},
+		{
+			MethodName: "RevisionAt",
+			Handler:    _KV_RevisionAt_Handler,
 		},
 		{
 			MethodName: "Revert",

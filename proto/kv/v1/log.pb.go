@@ -107,7 +107,9 @@ type Command struct {
 	ExpiredGrant uint64 `protobuf:"varint,15,opt,name=expired_grant,json=expiredGrant,proto3" json:"expired_grant,omitempty"`
 	// With compact: the leader keeps the history within its limits, and no client has asked for it. A watch
 	// that has missed nothing may still start before the revision. From cluster version 4.
-	Automatic     bool `protobuf:"varint,23,opt,name=automatic,proto3" json:"automatic,omitempty"`
+	Automatic bool `protobuf:"varint,23,opt,name=automatic,proto3" json:"automatic,omitempty"`
+	// The client has a member's certificate or the secret of a secured cluster. From cluster version 5.
+	ByMember      bool `protobuf:"varint,24,opt,name=by_member,json=byMember,proto3" json:"by_member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -344,6 +346,13 @@ func (x *Command) GetExpiredGrant() uint64 {
 func (x *Command) GetAutomatic() bool {
 	if x != nil {
 		return x.Automatic
+	}
+	return false
+}
+
+func (x *Command) GetByMember() bool {
+	if x != nil {
+		return x.ByMember
 	}
 	return false
 }
@@ -1408,7 +1417,7 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"\x0fkv/v1/log.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"3\n" +
 	"\x05Batch\x12*\n" +
-	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\xc7\t\n" +
+	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\xe4\t\n" +
 	"\aCommand\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.kv.v1.PutRequestH\x00R\x03put\x12.\n" +
 	"\x06delete\x18\x02 \x01(\v2\x14.kv.v1.DeleteRequestH\x00R\x06delete\x12%\n" +
@@ -1439,7 +1448,8 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\x04user\x18\r \x01(\x06R\x04user\x12&\n" +
 	"\x0fown_leases_only\x18\x0e \x01(\bR\rownLeasesOnly\x12#\n" +
 	"\rexpired_grant\x18\x0f \x01(\x04R\fexpiredGrant\x12\x1c\n" +
-	"\tautomatic\x18\x17 \x01(\bR\tautomaticB\x04\n" +
+	"\tautomatic\x18\x17 \x01(\bR\tautomatic\x12\x1b\n" +
+	"\tby_member\x18\x18 \x01(\bR\bbyMemberB\x04\n" +
 	"\x02op\"'\n" +
 	"\x0fSetQuotaCommand\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"9\n" +

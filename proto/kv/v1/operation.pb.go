@@ -474,7 +474,13 @@ type KeyValue struct {
 	// Number of changes since the key was created; 1 right after it.
 	Version uint64 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	// Lease that the key is attached to; 0 for none.
-	Lease         uint64 `protobuf:"varint,6,opt,name=lease,proto3" json:"lease,omitempty"`
+	Lease uint64 `protobuf:"varint,6,opt,name=lease,proto3" json:"lease,omitempty"`
+	// When this version was written, by the leader's clock: Unix time in nanoseconds. It is 0 for a version from before
+	// cluster version 5, whose time and author are not recorded.
+	ModifiedAt int64 `protobuf:"fixed64,7,opt,name=modified_at,json=modifiedAt,proto3" json:"modified_at,omitempty"`
+	// The user who wrote this version. It is "(member)" for a member's certificate or the cluster's secret, and
+	// "(lease)" for a deletion by the expiry of a lease. Otherwise it is empty in an open cluster.
+	ModifiedBy    string `protobuf:"bytes,8,opt,name=modified_by,json=modifiedBy,proto3" json:"modified_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -549,6 +555,20 @@ func (x *KeyValue) GetLease() uint64 {
 		return x.Lease
 	}
 	return 0
+}
+
+func (x *KeyValue) GetModifiedAt() int64 {
+	if x != nil {
+		return x.ModifiedAt
+	}
+	return 0
+}
+
+func (x *KeyValue) GetModifiedBy() string {
+	if x != nil {
+		return x.ModifiedBy
+	}
+	return ""
 }
 
 // Range is the keys k with from <= k and, unless to is empty, k < to, compared as bytes. The
@@ -3002,14 +3022,18 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\x06Leader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
-	"\x04term\x18\x03 \x01(\x04R\x04term\"\xae\x01\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\"\xf0\x01\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12'\n" +
 	"\x0fcreate_revision\x18\x03 \x01(\x04R\x0ecreateRevision\x12!\n" +
 	"\fmod_revision\x18\x04 \x01(\x04R\vmodRevision\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\x04R\aversion\x12\x14\n" +
-	"\x05lease\x18\x06 \x01(\x04R\x05lease\"+\n" +
+	"\x05lease\x18\x06 \x01(\x04R\x05lease\x12\x1f\n" +
+	"\vmodified_at\x18\a \x01(\x10R\n" +
+	"modifiedAt\x12\x1f\n" +
+	"\vmodified_by\x18\b \x01(\tR\n" +
+	"modifiedBy\"+\n" +
 	"\x05Range\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\fR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\fR\x02to\"}\n" +

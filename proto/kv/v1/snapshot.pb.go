@@ -24,7 +24,7 @@ const (
 )
 
 // SnapshotRecord is one record of a snapshot. They are in this order: the state; members by name;
-// users by name; tokens by hash;
+// users by name; removed users, the oldest removal first; tokens by hash;
 // leases by ID; sessions, the least recently used first; tombstones by key; the keys as they were right before the
 // oldest revision, in their order; the versions that changes since then have made, in the order of
 // the changes; the trailer.
@@ -41,6 +41,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_User
 	//	*SnapshotRecord_Token
 	//	*SnapshotRecord_Tombstone
+	//	*SnapshotRecord_RemovedUser
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -164,6 +165,15 @@ func (x *SnapshotRecord) GetTombstone() *SnapshotTombstone {
 	return nil
 }
 
+func (x *SnapshotRecord) GetRemovedUser() *User {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_RemovedUser); ok {
+			return x.RemovedUser
+		}
+	}
+	return nil
+}
+
 type isSnapshotRecord_Record interface {
 	isSnapshotRecord_Record()
 }
@@ -177,7 +187,7 @@ type SnapshotRecord_Member struct {
 }
 
 type SnapshotRecord_Item struct {
-	// A version of a key. For a deletion it has only the key and the mod revision.
+	// A version of a key. For a deletion it has only the key, the mod revision, the time and the author.
 	Item *KeyValue `protobuf:"bytes,3,opt,name=item,proto3,oneof"`
 }
 
@@ -205,6 +215,11 @@ type SnapshotRecord_Tombstone struct {
 	Tombstone *SnapshotTombstone `protobuf:"bytes,9,opt,name=tombstone,proto3,oneof"`
 }
 
+type SnapshotRecord_RemovedUser struct {
+	// Only the name and the ID. From format 8.
+	RemovedUser *User `protobuf:"bytes,10,opt,name=removed_user,json=removedUser,proto3,oneof"`
+}
+
 func (*SnapshotRecord_State) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Member) isSnapshotRecord_Record() {}
@@ -222,6 +237,8 @@ func (*SnapshotRecord_User) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_Token) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Tombstone) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_RemovedUser) isSnapshotRecord_Record() {}
 
 // SnapshotState is the part of the state that is not a list.
 type SnapshotState struct {
@@ -248,8 +265,12 @@ type SnapshotState struct {
 	MigrationIndex uint64 `protobuf:"varint,14,opt,name=migration_index,json=migrationIndex,proto3" json:"migration_index,omitempty"`
 	// The number of revisions before the oldest one whose deletions the tombstones cover. From format 7.
 	CoveredRevisions uint64 `protobuf:"varint,15,opt,name=covered_revisions,json=coveredRevisions,proto3" json:"covered_revisions,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The first revision that a time can stand for, and a time at which the store was at that revision, as Unix time in
+	// nanoseconds. From format 8.
+	TimedRevision uint64 `protobuf:"varint,16,opt,name=timed_revision,json=timedRevision,proto3" json:"timed_revision,omitempty"`
+	TimedAt       int64  `protobuf:"fixed64,17,opt,name=timed_at,json=timedAt,proto3" json:"timed_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotState) Reset() {
@@ -383,6 +404,20 @@ func (x *SnapshotState) GetMigrationIndex() uint64 {
 func (x *SnapshotState) GetCoveredRevisions() uint64 {
 	if x != nil {
 		return x.CoveredRevisions
+	}
+	return 0
+}
+
+func (x *SnapshotState) GetTimedRevision() uint64 {
+	if x != nil {
+		return x.TimedRevision
+	}
+	return 0
+}
+
+func (x *SnapshotState) GetTimedAt() int64 {
+	if x != nil {
+		return x.TimedAt
 	}
 	return 0
 }
@@ -882,7 +917,7 @@ var File_kv_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xb1\x03\n" +
+	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xe3\x03\n" +
 	"\x0eSnapshotRecord\x12,\n" +
 	"\x05state\x18\x01 \x01(\v2\x14.kv.v1.SnapshotStateH\x00R\x05state\x12'\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberH\x00R\x06member\x12%\n" +
@@ -892,8 +927,10 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailer\x12!\n" +
 	"\x04user\x18\a \x01(\v2\v.kv.v1.UserH\x00R\x04user\x12$\n" +
 	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05token\x128\n" +
-	"\ttombstone\x18\t \x01(\v2\x18.kv.v1.SnapshotTombstoneH\x00R\ttombstoneB\b\n" +
-	"\x06record\"\xba\x04\n" +
+	"\ttombstone\x18\t \x01(\v2\x18.kv.v1.SnapshotTombstoneH\x00R\ttombstone\x120\n" +
+	"\fremoved_user\x18\n" +
+	" \x01(\v2\v.kv.v1.UserH\x00R\vremovedUserB\b\n" +
+	"\x06record\"\xfc\x04\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -914,7 +951,9 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x0fcluster_version\x18\f \x01(\rR\x0eclusterVersion\x12;\n" +
 	"\x0ehistory_limits\x18\r \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\x12'\n" +
 	"\x0fmigration_index\x18\x0e \x01(\x04R\x0emigrationIndex\x12+\n" +
-	"\x11covered_revisions\x18\x0f \x01(\x04R\x10coveredRevisions\"\x89\x01\n" +
+	"\x11covered_revisions\x18\x0f \x01(\x04R\x10coveredRevisions\x12%\n" +
+	"\x0etimed_revision\x18\x10 \x01(\x04R\rtimedRevision\x12\x19\n" +
+	"\btimed_at\x18\x11 \x01(\x10R\atimedAt\"\x89\x01\n" +
 	"\x11SnapshotTombstone\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12'\n" +
@@ -998,20 +1037,21 @@ var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	9,  // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
 	10, // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
 	2,  // 8: kv.v1.SnapshotRecord.tombstone:type_name -> kv.v1.SnapshotTombstone
-	11, // 9: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
-	5,  // 10: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
-	12, // 11: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
-	13, // 12: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
-	14, // 13: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
-	15, // 14: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
-	16, // 15: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
-	17, // 16: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
-	18, // 17: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	9,  // 9: kv.v1.SnapshotRecord.removed_user:type_name -> kv.v1.User
+	11, // 10: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
+	5,  // 11: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
+	12, // 12: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
+	13, // 13: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
+	14, // 14: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
+	15, // 15: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
+	16, // 16: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
+	17, // 17: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
+	18, // 18: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
+	19, // [19:19] is the sub-list for method output_type
+	19, // [19:19] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_snapshot_proto_init() }
@@ -1031,6 +1071,7 @@ func file_kv_v1_snapshot_proto_init() {
 		(*SnapshotRecord_User)(nil),
 		(*SnapshotRecord_Token)(nil),
 		(*SnapshotRecord_Tombstone)(nil),
+		(*SnapshotRecord_RemovedUser)(nil),
 	}
 	file_kv_v1_snapshot_proto_msgTypes[5].OneofWrappers = []any{
 		(*SessionResult_Put)(nil),

@@ -1,0 +1,37 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"kv/client/internal/route"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// RevisionAt returns the revision that the store had at a time. Errors: ErrCompacted for a time before the recorded
+// history; ErrInvalid for a time in the future, and for one that could mean several revisions; ErrUpgrading below
+// cluster version 5; ErrUnsupported on etcd; and those of an unavailable cluster.
+func (c *Client) RevisionAt(ctx context.Context, t time.Time) (uint64, error) {
+	sinceEpoch := t.Sub(time.Unix(0, 0)) // unlike UnixNano, it does not wrap around for a far year
+	return c.revisionAt(ctx, &kvv1.RevisionAtRequest{When: &kvv1.RevisionAtRequest_Time{Time: int64(sinceEpoch)}})
+}
+
+// RevisionAgo is RevisionAt for the time that lies d before now, by the leader's clock.
+func (c *Client) RevisionAgo(ctx context.Context, d time.Duration) (uint64, error) {
+	return c.revisionAt(ctx, &kvv1.RevisionAtRequest{When: &kvv1.RevisionAtRequest_Ago{Ago: int64(d)}})
+}
+
+func (c *Client) revisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (uint64, error) {
+	// A leader of an older release lacks the method, and would be taken for another program.
+	members, err := c.Members(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if members.FromLeader && members.ClusterVersion < kvv1.Version5 {
+		return 0, kverr.ErrUpgrading.Withf("times are recorded from cluster version %d, but the cluster has version %d: %s",
+			kvv1.Version5, members.ClusterVersion, members.Upgrade)
+	}
+	resp, err := invoke[kvv1.RevisionAtResponse](ctx, c, route.Options{}, kvv1.KV_RevisionAt_FullMethodName, req)
+	return resp.GetRevision(), err
+}

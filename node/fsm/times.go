@@ -1,0 +1,84 @@
+package fsm
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+// This file finds the revision that the store had at a time. Times come from the clocks of leaders, so they need not
+// rise with the revisions. Nothing in the state machine is decided by them.
+
+// Moment is a revision, and a time at which the store was at that revision, as Unix time in nanoseconds.
+type Moment struct {
+	Revision uint64
+	Time     int64
+}
+
+// keepTimed makes the current revision the first that a time can stand for, unless an earlier one can. So the
+// revisions without a time end when the cluster version rises, and when the revision jumps.
+func (s *state) keepTimed() {
+	if s.version >= kvv1.Version5 && s.timed.Time == 0 {
+		s.timed = Moment{s.revision, s.time}
+	}
+}
+
+// farOff is the distance from which two times that contradict each other show a clock that was set wrongly, and not
+// only one that has drifted.
+const farOff = int64(180 * 24 * time.Hour)
+
+// Span is what the history knows about a time.
+type Span struct {
+	// Before is the last moment up to the time. Its revision is 0 if the history does not reach that far back.
+	Before Moment
+	// After is the first moment after the time. If there is none, it stands for the next write, and its time is now.
+	After Moment
+}
+
+// IsClear reports whether the time stands for one revision, that of Before.
+func (s Span) IsClear() bool {
+	return s.Before.Revision != 0 && s.Before.Revision+1 == s.After.Revision
+}
+
+// SpanOf returns the moments around a time that is not after now. It visits the whole history.
+//
+// A write is passed over if it is far from the time, and out of order by as much. For example, revisions 7 to 9 were
+// written at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
+func (v *View) SpanOf(t, now int64) Span {
+	moments := v.moments()
+	span := Span{After: Moment{v.revision + 1, now}}
+	latest := int64(math.MinInt64) // of the earlier writes
+	for _, m := range moments {
+		if m.Time <= t && !isFarBefore(m.Time, min(t, latest)) {
+			span.Before = m
+		}
+		latest = max(latest, m.Time)
+	}
+	earliest := now // of the later writes
+	for _, m := range slices.Backward(moments) {
+		if m.Time > t && !isFarBefore(max(t, earliest), m.Time) {
+			span.After = m
+		}
+		earliest = min(earliest, m.Time)
+	}
+	return span
+}
+
+// moments returns one moment for each revision that has a time and can be read, in their order.
+func (v *View) moments() []Moment {
+	if v.timed.Time == 0 {
+		return nil
+	}
+	moments := []Moment{v.timed}
+	for _, c := range from(v.changes, v.timed.Revision+1) {
+		if c.item.time != 0 && c.item.ModRevision != moments[len(moments)-1].Revision {
+			moments = append(moments, Moment{c.item.ModRevision, c.item.time})
+		}
+	}
+	return moments
+}
+
+// isFarBefore compares two times without an overflow.
+func isFarBefore(a, b int64) bool { return a < b && uint64(b-a) > uint64(farOff) }

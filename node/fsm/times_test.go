@@ -1,0 +1,189 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+const year = 365 * 24 * 60 // in minutes
+
+// minute returns the Unix time in nanoseconds of a minute, counted from the start of a test's cluster.
+func minute(n int) int64 {
+	return time.Date(2027, 1, 5, 10, n, 0, 0, time.UTC).UnixNano()
+}
+
+// at applies commands in an entry that a leader has appended at a minute.
+func at(t testing.TB, m *Machine, n int, commands ...*kvv1.Command) {
+	t.Helper()
+	index, _ := m.Applied()
+	l := entry(index+1, nil)
+	for _, c := range commands {
+		l.Data = append(l.Data, must(c)...)
+	}
+	l.AppendedAt = time.Unix(0, minute(n))
+	for _, r := range m.Apply(l).([]Result) {
+		if r.Err != nil {
+			t.Fatal(r.Err)
+		}
+	}
+}
+
+func raiseTo(version uint32) *kvv1.Command {
+	return &kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: &kvv1.SetClusterCommand{Id: "id", Version: version}}}
+}
+
+// stamps returns the time and the author of each version of the key k, the newest first.
+func stamps(m *Machine) (text string) {
+	v := m.View()
+	defer v.Release()
+	v.History([]byte("k"), func(c Change) bool {
+		kv := c.Message(false).GetKv()
+		if kv.GetModifiedAt() == 0 {
+			text += "[]"
+		} else {
+			text += fmt.Sprintf("[%d %s]", (kv.GetModifiedAt()-minute(0))/int64(time.Minute), kv.GetModifiedBy())
+		}
+		return true
+	})
+	return text
+}
+
+func TestEachVersionHasItsTimeAndAuthor(t *testing.T) {
+	t.Parallel()
+	m := New(Options{})
+	at(t, m, 0, raiseTo(kvv1.Version4), addUser("alice", 3), addUser("bob", 4), by(3, putCommand("k", "old")))
+	at(t, m, 1, raiseTo(kvv1.Version5), by(3, putCommand("k", "1")))
+	at(t, m, 2, by(4, deleteRange("k", "l")))
+	at(t, m, 3, removeUser("bob"), addUser("bob", 5), removeUser("alice"))
+	m = restored(t, persisted(t, m))
+	at(t, m, 4, by(3, putCommand("k", "on its way during the removal")))
+	leased := putCommand("k", "2")
+	leased.GetPut().TtlMs, leased.ByMember = 1000, true
+	at(t, m, 5, leased)
+	expiry := revokeCommand(1)
+	expiry.ExpiredGrant = 1
+	at(t, m, 6, expiry)
+	at(t, m, 7, putCommand("k", "in an open cluster"))
+
+	const want = "[7 ][6 (lease)][5 (member)][4 alice][2 bob][1 alice][]"
+	again := restored(t, persisted(t, m))
+	if got := stamps(m); got != want || stamps(again) != want || again.Hash() != m.Hash() {
+		t.Errorf("got %s, and %s from a snapshot; want %s", got, stamps(again), want)
+	}
+	at(t, m, 8, by(5, putCommand("k", "3")), putCommand("other", ""), compactCommand(m.Revision()+2))
+	if got := stamps(restored(t, persisted(t, m))); got != "[8 bob]" {
+		t.Errorf("after a compaction: %s", got)
+	}
+}
+
+func TestNamesOfRemovedUsersAreBounded(t *testing.T) {
+	t.Parallel()
+	m := atVersion(t, kvv1.Version5)
+	for id := range uint64(maxRemovedUsers + 1) {
+		at(t, m, 0, addUser("u", id+1), removeUser("u"))
+	}
+	if users := restored(t, persisted(t, m)).Users(); users.nameOf(1) != "" || users.nameOf(2) != "u" {
+		t.Errorf("%d names are kept", len(users.removed))
+	}
+}
+
+// meaning returns the revision that a minute stands for, or why it stands for none.
+func meaning(m *Machine, n, now int) string {
+	v := m.View()
+	defer v.Release()
+	switch span := v.SpanOf(minute(n), minute(now)); {
+	case span.IsClear():
+		return fmt.Sprint(span.Before.Revision)
+	case span.Before.Revision == 0:
+		return fmt.Sprint("before ", span.After.Revision)
+	default:
+		return "unclear"
+	}
+}
+
+func TestRevisionOfATime(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		writes []int // the minutes of the revisions from 2 on; the cluster begins at minute 0
+		now    int
+		want   map[int]string
+	}{
+		"no write":  {nil, 9, map[int]string{-1: "before 1", 0: "1", 9: "1"}},
+		"in order":  {[]int{10, 20, 20, 30}, 40, map[int]string{9: "1", 10: "2", 19: "2", 20: "4", 35: "5"}},
+		"long calm": {[]int{10, 3 * year}, 3*year + 5, map[int]string{11: "2", 3*year - 5: "2", 3*year + 1: "3"}},
+		"a clock lags": {[]int{10, 20, 15, 30}, 40,
+			map[int]string{12: "2", 15: "unclear", 19: "unclear", 20: "4", 30: "5"}},
+		"a clock is years ahead": {[]int{10, 60 * year, 60*year + 1, 20, 30}, 40,
+			map[int]string{5: "1", 15: "unclear", 25: "5", 35: "6"}},
+		"a clock is years behind": {[]int{10, 20, -50 * year, 30, 40}, 50,
+			map[int]string{-5: "before 1", 15: "2", 25: "unclear", 35: "5"}},
+		"the last clock was ahead": {[]int{10, 20, 60 * year}, 40, map[int]string{15: "2", 30: "unclear"}},
+		"a wrong time has come": {[]int{10, year, 20, 30}, 2 * year,
+			map[int]string{5: "1", 15: "unclear", 25: "4"}},
+	} {
+		m := New(Options{})
+		at(t, m, 0, raiseTo(kvv1.Version5))
+		for _, n := range c.writes {
+			at(t, m, n, putCommand("k", ""))
+		}
+		for n, want := range c.want {
+			if got := meaning(m, n, c.now); got != want {
+				t.Errorf("%s: minute %d means %q, want %q", name, n, got, want)
+			}
+		}
+	}
+}
+
+// In a quiet store, the accident is soon the oldest revision. A time before it means the revision before it.
+func TestTimeBeforeTheOldestRevision(t *testing.T) {
+	t.Parallel()
+	for name, before := range map[string][]*kvv1.Command{
+		"with a time":    {raiseTo(kvv1.Version5), putCommand("k", "good")},
+		"without a time": {raiseTo(kvv1.Version4), putCommand("k", "good"), raiseTo(kvv1.Version5)},
+	} {
+		m := New(Options{})
+		at(t, m, 0, before...)
+		at(t, m, year, putCommand("k", "accident"))
+		compaction := compactCommand(3)
+		compaction.Automatic = true
+		at(t, m, year+1, compaction)
+		m = restored(t, persisted(t, m))
+		if got, early := meaning(m, year-5, year+5), meaning(m, -1, year+5); got != "2" || early != "before 2" {
+			t.Errorf("%s: ten minutes ago means %q, and a time before the cluster %q", name, got, early)
+		}
+	}
+}
+
+func TestNoTimeReachesBehindAJump(t *testing.T) {
+	t.Parallel()
+	m := New(Options{})
+	at(t, m, 0, raiseTo(kvv1.Version5), putCommand("k", ""))
+	recovery := raiseTo(kvv1.Version5)
+	recovery.GetSetCluster().Recovered = true
+	at(t, m, 10, recovery)
+	m, jumped := restored(t, persisted(t, m)), fmt.Sprint(2+RevisionGap)
+	if before, after := meaning(m, 5, 20), meaning(m, 15, 20); before != "before "+jumped || after != jumped {
+		t.Errorf("before the recovery: %q; after it: %q", before, after)
+	}
+}
+
+func TestBackupKeepsTimesAndAuthors(t *testing.T) {
+	t.Parallel()
+	part := backupOf(t, fmt.Sprintf(`head {revision: 9}
+		kvs {key: "k" create_revision: 2 mod_revision: 2 version: 1 modified_at: %d modified_by: "alice"}`, minute(3)))
+	m, err := fromPart(part)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := stamps(restored(t, persisted(t, m))); got != "[3 alice]" {
+		t.Errorf("got %s", got)
+	}
+	held := &kvv1.SetClusterCommand{Id: "id", Version: kvv1.Version4}
+	m, err = FromBackup(held, part.GetHead(), func(yield func(*kvv1.BackupPart, error) bool) { yield(part, nil) })
+	if err != nil || stamps(restored(t, persisted(t, m))) != "[]" {
+		t.Errorf("at cluster version 4: %v", err)
+	}
+}

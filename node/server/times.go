@@ -1,0 +1,55 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"kv/node/fsm"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// RevisionAt implements kvv1.KVServer. The gate calls it only at the leader, whose clock stamps the writes.
+func (s *KV) RevisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (*kvv1.RevisionAtResponse, error) {
+	if err := s.AwaitReadIndex(ctx); err != nil {
+		return nil, err
+	}
+	if version := s.Machine.Version(); version < kvv1.Version5 {
+		return nil, kverr.ErrUpgrading.Withf("times are recorded from cluster version %d, but the cluster has version %d",
+			kvv1.Version5, version).WithAdvice("`kv health` says what keeps the version from rising.")
+	}
+	end, err := s.beginScan(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	view := s.Machine.View()
+	defer view.Release()
+	now := time.Now().UnixNano()
+	t := req.GetTime()
+	if _, isRelative := req.GetWhen().(*kvv1.RevisionAtRequest_Ago); isRelative {
+		t = now - req.GetAgo()
+	}
+	if t > now || req.GetAgo() < 0 {
+		return nil, kverr.ErrInvalid.Withf("that time is in the future: the leader's clock shows %s", clockText(now))
+	}
+	span := view.SpanOf(t, now)
+	if !span.IsClear() {
+		return nil, errUnclear(span)
+	}
+	return &kvv1.RevisionAtResponse{Header: s.viewHeader(view, 0), Revision: span.Before.Revision, Time: t}, nil
+}
+
+// errUnclear returns the error for a time that does not stand for one revision.
+func errUnclear(span fsm.Span) error {
+	if span.Before.Revision == 0 {
+		const roundUp = int64(time.Second - 1) // so that the named time is accepted
+		return kverr.ErrCompacted.Withf("no revision is known for that time: the recorded history begins at %s, with revision %d",
+			clockText(span.After.Time+roundUp), span.After.Revision).WithRevision(span.After.Revision)
+	}
+	a, b := span.Before.Revision, span.After.Revision-1
+	return kverr.ErrInvalid.Withf("that time could mean revision %d or %d, because the clocks of two leaders disagreed",
+		min(a, b), max(a, b)).WithAdvice("Give a revision. `history KEY` shows the revisions with their times.")
+}
+
+func clockText(unixNanos int64) string { return time.Unix(0, unixNanos).UTC().Format(time.RFC3339) }

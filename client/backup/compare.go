@@ -43,7 +43,7 @@ type Difference struct {
 	Expires time.Time
 
 	hasLease bool   // in the store
-	origin   origin // only in a transfer
+	origin   origin // in a transfer; in a revert, it has the lease that the key returns to
 	rereads  int    // of the origin
 }
 
@@ -58,7 +58,7 @@ func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Differen
 				}
 			}
 		}
-		for c, err := range compare(withoutExpiry(unleased), store) {
+		for c, err := range compare(withoutExpiry(unleased), store, changeOf) {
 			if !yield(c.Difference, err) {
 				return
 			}
@@ -79,7 +79,10 @@ const keyOverhead = 200
 
 func quotaBytes(kv client.KeyValue) int64 { return int64(len(kv.Key) + len(kv.Value) + keyOverhead) }
 
-func compare(backup iter.Seq2[Key, error], store iter.Seq2[client.KeyValue, error]) iter.Seq2[change, error] {
+// compare pairs the keys of two sorted sequences, and yields what changeOf makes of each pair.
+func compare(
+	backup iter.Seq2[Key, error], store iter.Seq2[client.KeyValue, error], changeOf func(*Key, *client.KeyValue) change,
+) iter.Seq2[change, error] {
 	return func(yield func(change, error) bool) {
 		nextWanted, stop := iter.Pull2(backup)
 		defer stop()

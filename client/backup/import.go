@@ -96,7 +96,7 @@ func newImportPlan(
 		return nil, err
 	}
 	err = p.addAll(func(yield func(change, error) bool) {
-		for c, err := range compare(wanted, lists.watch(found)) {
+		for c, err := range compare(wanted, lists.watch(found), changeOf) {
 			lists.check(c)
 			if ctx.Err() != nil {
 				err = notDone(ctx.Err())

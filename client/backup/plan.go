@@ -14,7 +14,8 @@ import (
 // Plan is the changes that give a cluster the keys of a backup or an import. It is for one
 // goroutine. Close it at the end.
 type Plan struct {
-	// Backup describes the backup. For an import it has only the number of keys and their range.
+	// Backup describes the backup. For an import it has only the number of keys and their range, and for a revert
+	// only the cluster's ID, the revision and the range.
 	Backup Summary
 	// Keys is the range in which the plan changes keys. For a transfer, it is the source.
 	Keys client.Range
@@ -31,6 +32,7 @@ type Plan struct {
 
 	transfer *transfer // nil unless the plan is from NewTransferPlan
 	isImport bool
+	isRevert bool
 	txnBytes int    // the most in the one transaction of an import
 	spool    *spool // the changes; the tag is a Kind with marks, and the number a ModRevision
 	size     int    // of all changes in a transaction
@@ -83,7 +85,7 @@ func NewRangePlan(
 		return nil, err
 	}
 	p := &Plan{Keys: keys, Present: present, spool: new(spool)}
-	if err := p.addAll(compare(p.wanted(rd), found), progress); err != nil {
+	if err := p.addAll(compare(p.wanted(rd), found, changeOf), progress); err != nil {
 		return nil, err
 	}
 	p.Backup = rd.Summary()
@@ -182,6 +184,9 @@ func (p *Plan) addPut(d Difference) {
 
 // IsImport reports whether the plan is from NewImportPlan or NewPrunePlan.
 func (p *Plan) IsImport() bool { return p.isImport }
+
+// IsRevert reports whether the plan is from NewRevertPlan.
+func (p *Plan) IsRevert() bool { return p.isRevert }
 
 // Changes returns the number of keys to change.
 func (p *Plan) Changes() uint64 { return p.Put + p.Delete }

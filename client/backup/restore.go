@@ -8,7 +8,7 @@ import (
 	"kv/client"
 )
 
-// restoreRules are the rules of a restore and of an import: a key is written only while it is as it was compared.
+// restoreRules are the rules of a restore, a revert and an import: a key is written only while it is as it was compared.
 type restoreRules struct {
 	allOrNothing bool // a key that another client has changed fails the whole import
 }
@@ -24,7 +24,7 @@ func (restoreRules) txnOf(batch []Difference) client.Txn {
 		case d.KeepsLease:
 			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.KeepLease()))
 		case d.Expires.IsZero():
-			t.Then = append(t.Then, client.OpPut(d.Key, d.Value))
+			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.WithLease(d.origin.lease)))
 		default:
 			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.WithTTL(timeLeft(d.Expires))))
 		}
@@ -40,7 +40,7 @@ func (r restoreRules) settle(ctx context.Context, store *patient, batch []Differ
 	s.header, err = store.lookUp(ctx, keys, func(now *client.KeyValue) {
 		d := batch[0]
 		batch = batch[1:]
-		leased := d.KeepsLease || !d.Expires.IsZero()
+		leased := d.KeepsLease || !d.Expires.IsZero() || d.origin.lease != 0
 		switch {
 		case now == nil && d.Kind == Delete,
 			now != nil && d.Kind == Put && (now.Lease != 0) == leased && bytes.Equal(now.Value, d.Value):

@@ -70,6 +70,7 @@ var etcdLines = map[string]string{
 	"find": "find k", "copy": "copy k c", "move": "move k m", "compare": "compare k -rev $rev",
 	"backup": "backup $dir/$id.kv", "backup -verify": "backup $dir/in.kv", "restore": "restore $dir/in.kv",
 	"export": "export $dir/$id.json", "import -document": "export $dir/in.yaml; import $dir/in.yaml",
+	"import -prune": "import $dir/in.json app/", "revert -dry-run": "revert k $rev -prefix",
 	"transfer": "transfer n1", "load": "load 100", "check": "get k; check",
 
 	"backup -full": "", "backup -dir": "", "backup -keep": "", // see TestFullBackupOnEtcd

@@ -25,7 +25,7 @@ import (
 // metadata are the names that these programs add to a record, and that no import could keep.
 var metadata = map[string]bool{
 	"revision": true, "create_revision": true, "mod_revision": true, "version": true, "lease_id": true,
-	"createindex": true, "modifyindex": true, "lockindex": true,
+	"modified_at": true, "modified_by": true, "createindex": true, "modifyindex": true, "lockindex": true,
 }
 
 // decoders read the names key_base64, value_hex and so on, which releases of kv have printed.

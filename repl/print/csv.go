@@ -6,9 +6,9 @@ import (
 	"encoding/base64"
 	"encoding/csv"
 	"encoding/json"
-	"math"
 	"reflect"
 	"slices"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -48,7 +48,7 @@ func (p *Printer) csv(v any, e encoder) error {
 // cells returns the columns of a row. A key or value has two, since the header is printed before the data is seen:
 // NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
 func (e encoder) cells(row []field) (names, cells []string, err error) {
-	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(cmp.Or(a.rank, math.MaxInt), cmp.Or(b.rank, math.MaxInt)) })
+	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(cmp.Or(a.rank, unranked), cmp.Or(b.rank, unranked)) })
 	names, cells = make([]string, 0, 2*len(row)), make([]string, 0, 2*len(row))
 	for _, f := range row {
 		data, isBytes := f.bytes()
@@ -86,6 +86,9 @@ func (e encoder) cell(f field) (text string, err error) {
 		return "unknown", nil
 	case f.absent:
 		return "", nil
+	}
+	if t, ok := f.value.(time.Time); ok { // each key of a list has one, so it does not go through JSON
+		return t.Format(time.RFC3339Nano), nil
 	}
 	encoded, err := e.append(nil, f.value)
 	if err != nil || encoded[0] != '"' && string(encoded) != "null" {

@@ -79,6 +79,8 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 		return e.appendObject(b, v)
 	case uint64:
 		return strconv.AppendUint(b, v, 10), nil
+	case time.Time:
+		return append(v.AppendFormat(append(b, '"'), time.RFC3339Nano), '"'), nil
 	case Bytes:
 		if !slices.ContainsFunc(v, mayNeedEscape) {
 			return append(append(append(b, '"'), v...), '"'), nil

@@ -14,6 +14,7 @@
 //	print:"null"       null in JSON, and an empty cell in CSV, if the field is zero
 //	print:"took"       the time that the command took, null if it is not known; for a Duration that is left zero
 //	csv:"3"            the rank of the column: those with a rank come first, lowest first, then the others
+//	csv:"last"         the column follows those without a rank
 //	csv:"-"            no column in CSV; on an embedded struct, this holds for all its fields
 //
 // A table cuts only fields of the type Bytes, and no key. It breaks strings and slices between words.

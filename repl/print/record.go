@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding"
 	"encoding/json"
+	"math"
 	"reflect"
 	"slices"
 	"strconv"
@@ -23,8 +24,12 @@ type field struct {
 	unknown bool // see Partial
 }
 
-// noColumn is the rank of a field that CSV leaves out.
-const noColumn = -1
+// The ranks that are no numbers in a tag.
+const (
+	noColumn = -1 // CSV leaves the field out
+	unranked = math.MaxInt - 1
+	last     = math.MaxInt
+)
 
 // bytes returns the key or value in a field, and whether fields of its type hold one.
 func (f field) bytes() (data Bytes, ok bool) {
@@ -129,6 +134,9 @@ func appendTags(tags []tag, t reflect.Type, parent tag) []tag {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		own := tag{name: cmp.Or(name, f.Name), index: slices.Concat(parent.index, f.Index), optional: parent.optional}
 		own.rank, _ = strconv.Atoi(f.Tag.Get("csv")) // other packages put names there
+		if f.Tag.Get("csv") == "last" {
+			own.rank = last
+		}
 		if parent.rank == noColumn || f.Tag.Get("csv") == "-" {
 			own.rank = noColumn
 		}

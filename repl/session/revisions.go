@@ -18,8 +18,8 @@ type Moment struct {
 	Revision uint64
 }
 
-// Revisions remembers when a session saw which revision of each cluster. A cluster does not record the time of a
-// revision, so only this can turn "a minute ago" into one. It is safe for concurrent use.
+// Revisions remembers when a session saw which revision of each cluster. An etcd does not record the time of a
+// revision, so there only this can turn "a minute ago" into one. It is safe for concurrent use.
 type Revisions struct {
 	mu      sync.Mutex
 	moments map[string][]Moment // by cluster ID, oldest first; guarded by mu

@@ -54,6 +54,9 @@ var backupCommand = &command.Command{
 			if b.keys, err = rangeOf(command.First(args[1:])); err != nil {
 				return nil, err
 			}
+			if err := b.resolve(ctx, env); err != nil {
+				return nil, err
+			}
 			if args[0] == "-" {
 				return b.toStream(ctx, env), nil
 			}

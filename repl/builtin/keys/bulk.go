@@ -99,8 +99,11 @@ func writeFile(env *command.Env, name string, force bool, write func(io.Writer) 
 
 // verbs returns the words for what a plan does.
 func verbs(p *backup.Plan) (present, past string) {
-	if p.IsImport() {
+	switch {
+	case p.IsImport():
 		return "import", "imported"
+	case p.IsRevert():
+		return "revert", "reverted"
 	}
 	return "restore", "restored"
 }

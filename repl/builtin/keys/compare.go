@@ -4,19 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"iter"
 	"strings"
-	"time"
 
 	"kv/client"
 	"kv/repl/command"
 
 	"kv/internal/words"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
@@ -24,60 +21,51 @@ var compareCommand = &command.Command{
 	Name: "compare", Args: "[FROM] [TO]", Help: "Show how keys differ, or what has changed.", Paged: true,
 	More: "Compares two keys or, with -prefix, two prefixes at one revision, line by line. JSON on one line is\n" +
 		"compared field by field. With -rev or -since, FROM is read as it was then, and TO may be left out;\n" +
-		"without FROM, all keys are compared. The exit code is 1 if anything differs.\n" +
-		"A cluster does not record times, so -since reaches back only to when this prompt was opened. For\n" +
-		"earlier changes, `list -sort mod -reverse -o table` shows the newest keys with their revisions.",
+		"FROM may then be a folder, and without it all keys are compared. The exit code is 1 if anything differs.\n" +
+		"At the prompt, -since also works beyond the recorded times and on etcd, as far back as kv knows.\n\n" + timeForms,
 	Example:      "compare -since 1m",
 	MoreExamples: []string{"compare config/ staging/ -prefix -limit 10", "compare greeting -rev 12"},
 	New: func(f *flag.FlagSet) command.Run {
 		var c comparison
-		var since time.Duration
+		var rev, since when
 		f.BoolVar(&c.prefix, "prefix", false, "compare all keys that begin with FROM and TO")
-		command.Value(f, &c.then, "rev", "show the changes after revision `REV`", command.Nonzero(command.Uint[uint64]))
-		command.Value(f, &since, "since", "show the changes of the last `TIME`, at the prompt",
-			command.Nonzero(command.Seconds))
+		command.Value(f, &rev, "rev", "show the changes after revision `REV`", command.Nonzero(parseWhen))
+		command.Value(f, &since, "since", "show the changes since `TIME`, such as 10m or 10:30", parseSince)
 		limit := limitFlag(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			switch {
-			case c.then != 0 && since != 0:
+			case command.Given(f, "rev") && command.Given(f, "since"):
 				return nil, command.Misuse("give -rev or -since, not both")
-			case c.then == 0 && since == 0 && len(args) < 2:
+			case !command.Given(f, "rev", "since") && len(args) < 2:
 				return nil, command.Misuse("give FROM and TO, or -rev or -since")
 			case len(args) == 0:
 				c.prefix = true
 			default:
 				c.from, c.to = args[0], args[len(args)-1]
 			}
+			var err error
+			if command.Given(f, "since") {
+				c.then, err = revisionSince(ctx, env, since)
+			} else {
+				c.then, err = rev.resolve(ctx, env)
+			}
+			if err != nil {
+				return nil, err
+			}
+			if len(args) == 1 && !c.prefix {
+				if folder, ok := folderNamed(ctx, env, c.from, c.then); ok {
+					c.from, c.to, c.prefix = folder, folder, true
+				}
+			}
 			now, err := env.Client.List(ctx, "", client.Within(rangeOf(c.to, c.prefix)), client.KeysOnly(), client.Limit(1))
 			if err != nil {
 				return nil, explainDenied(ctx, env, err)
 			}
 			now.Close()
-			if since != 0 {
-				if c.then, err = revisionAgo(env, now.ClusterID, since); err != nil {
-					return nil, err
-				}
-			}
 			c.now = now.Revision
 			return c.all(ctx, env, limit(env)), nil
 		}
 	},
-}
-
-// revisionAgo returns a revision that the cluster had some time ago, and says which.
-func revisionAgo(env *command.Env, cluster string, ago time.Duration) (uint64, error) {
-	m, ok := session.RevisionsOf(env).Before(cluster, time.Now().Add(-ago))
-	if !ok {
-		return 0, errors.New("-since works only at the prompt of `kv repl`, since a cluster does not record times; " +
-			"use -rev, for which `list -sort mod -reverse -o table` shows the newest revisions")
-	}
-	age := time.Since(m.Time)
-	if age < ago {
-		env.Note("This prompt has known the cluster only for %s: these are the changes after revision %d.", print.Duration(age), m.Revision)
-	} else {
-		env.Note("These are the changes after revision %d, which this prompt saw %s ago.", m.Revision, print.Duration(age))
-	}
-	return m.Revision, nil
 }
 
 // comparison is two keys or prefixes to compare.

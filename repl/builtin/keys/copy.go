@@ -160,14 +160,14 @@ func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Pl
 	defer env.Progress("")
 	written := []client.Range{rangeOf(t.To, t.Prefix)}
 	if t.Move {
-		written = append(written, p.Backup.Keys)
+		written = slices.Insert(written, 0, p.Backup.Keys) // an undo brings the source back before it drops the target
 	}
 	howFar := func(r backup.Result) string {
 		return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, words.Count(p.Changes(), "key"), t.past)
 	}
 	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { env.Progress(howFar(r)) })
 	if p.Put > p.Added && r.Put > 0 {
-		check.noteOverwritten(ctx, env, " "+command.PasteArgument(t.To))
+		check.noteOverwritten(ctx, env, written...)
 	}
 	if err == nil && r.Changed > 0 {
 		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s",

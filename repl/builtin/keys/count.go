@@ -6,6 +6,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/keyspace"
 	"kv/repl/print"
 )
 
@@ -30,6 +31,24 @@ func countKeys(ctx context.Context, env *command.Env, keys client.Range, r read)
 	l.Close()
 	noteAge(ctx, env, l.Header, l.Freshness)
 	return l, nil
+}
+
+// folderNamed returns the prefix of the folder with a name, if that folder has keys and no key has that name. Both
+// counts cover the present and an earlier revision.
+func folderNamed(ctx context.Context, env *command.Env, name string, revision uint64) (prefix string, ok bool) {
+	count := func(keys client.Range) (sum uint64) {
+		for _, at := range []uint64{0, revision} {
+			if found, err := countKeys(ctx, env, keys, read{revision: at}); err == nil { // the caller meets it again
+				sum += found.Count
+			}
+		}
+		return sum
+	}
+	prefix = name
+	if endsInName(name) {
+		prefix += keyspace.Separator
+	}
+	return prefix, name != "" && count(only(name)) == 0 && count(client.Prefix(prefix)) > 0
 }
 
 // counted is how many keys a member has.

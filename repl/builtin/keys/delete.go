@@ -14,7 +14,7 @@ var deleteKeys = &command.Command{
 		"error. `revert` restores a deleted key until the history is compacted.",
 	Example:      "delete user/ -prefix",
 	MoreExamples: []string{"delete stock -if-rev 12 -prev -at n2", "delete user/ -prefix -y"},
-	Translate:    rangeForKey,
+	Translate:    rangeForKey(1),
 	New: func(f *flag.FlagSet) command.Run {
 		var w write
 		w.define(f)
@@ -47,7 +47,7 @@ var deleteKeys = &command.Command{
 // deleteRange deletes the keys of a range. If there are several, it asks first.
 func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Range, yes bool) (any, error) {
 	if !yes {
-		if err := checkAsked(env, keys); err != nil {
+		if err := checkAsked(env, keys, "delete"); err != nil {
 			return nil, err
 		}
 		found, err := countKeys(ctx, env, keys, read{})

@@ -31,12 +31,12 @@ func confirmDelete(env *command.Env, keys client.Range, n uint64) bool {
 	return n <= 1 || env.Confirm(fmt.Sprintf("Delete the %d keys %s?", n, which(keys)))
 }
 
-// checkAsked refuses to delete all keys if nobody can be asked, because an empty prefix may be an unset variable.
-func checkAsked(env *command.Env, keys client.Range) error {
+// checkAsked refuses to change all keys if nobody can be asked, because an empty prefix may be an unset variable.
+func checkAsked(env *command.Env, keys client.Range, verb string) error {
 	if keys != client.Prefix("") || session.IsAsked(env) {
 		return nil
 	}
-	return command.Misuse("the prefix is empty, so this would delete all keys. If you mean that, add -y")
+	return command.Misuse("the prefix is empty, so this would %s all keys. If you mean that, add -y", verb)
 }
 
 func which(keys client.Range) string {
@@ -52,7 +52,7 @@ func confirmTxn(ctx context.Context, env *command.Env, ops []client.Op) (bool, e
 		if op.Kind != client.KindDelete || op.Range == nil {
 			continue
 		}
-		err := checkAsked(env, *op.Range)
+		err := checkAsked(env, *op.Range, "delete")
 		if err == nil {
 			err = session.NeedMajority(ctx, env)
 		}
@@ -92,7 +92,7 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 // noteDeleted says how to get back the keys of a range that the write with a revision has deleted.
 func noteDeleted(ctx context.Context, env *command.Env, n uint64, keys client.Range, revision uint64) {
 	if n > 0 {
-		how := undo(env, keys, revision-1) + beyondUndo(ctx, env, keys, revision-1)
+		how := undo(env, revision-1, keys) + beyondUndo(ctx, env, keys, revision-1)
 		env.Note("Deleted %s. %s", words.Count(n, "key"), how)
 	}
 }
@@ -114,19 +114,15 @@ func noteTxn(ctx context.Context, env *command.Env, b *block, r client.TxnResult
 // earlier revisions; see client.AdvanceRevision.
 const revisionJump = 1_000_000_000_000
 
-// noteRestored says how to undo a restore or an import, also one that stopped on the way.
+// noteRestored says how to undo a restore, a revert or an import, also one that stopped on the way.
 func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r backup.Result) {
 	if r.Put+r.Delete == 0 {
 		return
 	}
 	p := check.plan
 	keys := p.Keys
-	how := undo(env, keys, p.Present.Revision)
-	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
+	how := undo(env, p.Present.Revision, keys)
 	switch {
-	case p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !session.IsAsked(env):
-		line := command.PasteLine("", []string{"delete", keys.From}, []string{"-prefix", "-y"})
-		how = "To undo: `" + env.LineStart + line + "`." + undoesLaterWrites(keys.From)
 	case r.Revision >= p.Present.Revision+revisionJump:
 		how = "The cluster had no keys before."
 	case check.isGone(ctx, env):
@@ -136,17 +132,6 @@ func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r back
 		how += beyondUndo(ctx, env, keys, p.Present.Revision)
 	}
 	env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
-}
-
-// undo says how to bring keys back to a revision.
-func undo(env *command.Env, keys client.Range, revision uint64) string {
-	const until = "To undo, until the history is compacted: "
-	if keys != client.Prefix(keys.From) {
-		return fmt.Sprintf(until+"`%slist -rev %d` shows the old keys, and `%[1]srevert KEY %[2]d` restores one.",
-			env.LineStart, revision)
-	}
-	return fmt.Sprintf(until+"`%sbackup undo-%d.kv -rev %[2]d %s`, then `%[1]srestore undo-%[2]d.kv`.",
-		env.LineStart, revision, command.PasteArgument(keys.From)) + undoesLaterWrites(keys.From)
 }
 
 // beyondUndo says, after a space, how many keys of a revision an undo cannot bring back, because their leases have
@@ -163,12 +148,4 @@ func beyondUndo(ctx context.Context, env *command.Env, keys client.Range, revisi
 		return fmt.Sprintf(" It cannot bring back %s.", words.Count(s.LeftOut, "expiring key"))
 	}
 	return ""
-}
-
-// undoesLaterWrites returns the warning that follows the commands which take a whole prefix back.
-func undoesLaterWrites(prefix string) string {
-	if prefix == "" {
-		return " That also undoes all later writes."
-	}
-	return " That also undoes all later writes under this prefix."
 }

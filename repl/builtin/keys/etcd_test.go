@@ -18,6 +18,9 @@ var otherOnEtcd = []struct {
 	{regexp.MustCompile(`  APPLIED(.*\nn1  .*)  \d+(\n|  key not found)`), "$1$2"},
 	// A read without values may not tell the leases.
 	{regexp.MustCompile(`("value":null,"revision":\d+,"version":\d+),"lease":null`), "$1"},
+	// No version has a time.
+	{regexp.MustCompile(`"modified_at":("MOMENT"|null)`), `"modified_at":T`},
+	{regexp.MustCompile(`(?m)  (TIME ago|not recorded|CLOCK)|MOMENT(,)$`), "$2"},
 	// The lease of a put with a TTL outlives its key.
 	{regexp.MustCompile(` It cannot bring back 1 expiring key\.`), ""},
 	// The first notice may come before etcd has replayed the history.

@@ -42,6 +42,9 @@ var exportCommand = &command.Command{
 			if err != nil {
 				return nil, err
 			}
+			if err := r.resolve(ctx, env); err != nil {
+				return nil, err
+			}
 			var saved backup.Summary
 			write := func(w io.Writer) error {
 				o, err := r.saving(ctx, env, client.Prefix(prefix))

@@ -43,6 +43,9 @@ var find = &command.Command{
 			if err := s.compile(command.First(args), *value, *regex); err != nil {
 				return nil, err
 			}
+			if err := r.resolve(ctx, env); err != nil {
+				return nil, err
+			}
 			return s.matches(ctx, env, r), nil
 		}
 	},

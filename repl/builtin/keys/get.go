@@ -16,16 +16,23 @@ import (
 
 // read says how keys are read.
 type read struct {
-	revision uint64 // 0 for the newest
+	asked    when   // by -rev
+	revision uint64 // 0 for the newest; see resolve
 	stale    bool
 	at       string // a member, "" for any
 }
 
 // define defines the flags that all reads share.
 func (r *read) define(f *flag.FlagSet) {
-	command.Value(f, &r.revision, "rev", "read as of revision `REV`", command.Uint)
+	command.Value(f, &r.asked, "rev", "read as of `REV`: a revision, or a time such as 10m or 10:30", parseWhen)
 	f.BoolVar(&r.stale, "stale", false, "read from one member's own state, which may be old")
 	f.StringVar(&r.at, "at", "", "read from `MEMBER`")
+}
+
+// resolve sets the revision that -rev stands for.
+func (r *read) resolve(ctx context.Context, env *command.Env) (err error) {
+	r.revision, err = r.asked.resolve(ctx, env)
+	return err
 }
 
 func (r read) options(more ...client.ReadOption) []client.ReadOption {
@@ -55,10 +62,13 @@ func newGet(f *flag.FlagSet) command.Run {
 		if *raw && command.Given(f, "o") && session.PrintsJSON(ctx) {
 			return nil, command.Misuse("give -raw or -o, not both")
 		}
+		if *all && (r.at != "" || *raw) {
+			return nil, command.Misuse("-all does not work with -at or -raw")
+		}
+		if err := r.resolve(ctx, env); err != nil {
+			return nil, err
+		}
 		if *all {
-			if r.at != "" || *raw {
-				return nil, command.Misuse("-all does not work with -at or -raw")
-			}
 			return getAll(ctx, env, args[0], r)
 		}
 		result, err := r.get(ctx, env, args[0])
@@ -73,7 +83,9 @@ func newGet(f *flag.FlagSet) command.Run {
 		case *raw:
 			return print.Raw(result.KV.Value), nil
 		}
-		return valueOf(result), nil
+		answer := valueOf(result)
+		answer.isFromEtcd = answer.At.IsZero() && env.Client.IsEtcd(ctx)
+		return answer, nil
 	}
 }
 
@@ -87,6 +99,8 @@ type value struct {
 	Applied     uint64          `json:"applied_index" csv:"9" print:"null"` // etcd does not report it
 	Stale       bool            `json:"stale" csv:"10"`
 	LastContact *print.Duration `json:"last_contact_ms" csv:"11"` // with a leader; only for a stale read
+
+	isFromEtcd bool // which never records a time
 }
 
 // valueOf converts the result of a read that found the key.
@@ -104,7 +118,11 @@ func (v value) Text() string { return v.TextWith(asStored) }
 
 // TextWith is Text for a terminal, which lays out JSON.
 func (v value) TextWith(show func(print.Bytes) string) string {
-	return show(v.Value) + "\n" + print.Dim(v.facts()+"  from "+v.Member)
+	facts := v.facts()
+	if !v.isFromEtcd {
+		facts += "  " + v.signed(v.age())
+	}
+	return show(v.Value) + "\n" + print.Dim(facts+"  from "+v.Member)
 }
 
 // Line implements print.Liner. A value alone needs no quotes.
@@ -147,6 +165,7 @@ type replica struct {
 	Found       *bool       `json:"found" csv:"2" head:"-"` // nil if the member did not answer
 	ModRevision uint64      `json:"mod_revision" csv:"4" print:"null" head:"-"`
 	Version     uint64      `json:"version" csv:"5" print:"null" head:"-"`
+	stamp       `head:"-"`
 }
 
 // Plain implements print.Plainer: `expect get KEY -all == VALUE` holds if all members agree.
@@ -183,6 +202,7 @@ func getAll(ctx context.Context, env *command.Env, key string, r read) (any, err
 		default:
 			replicas[i].Value, replicas[i].Version = pairOf(kv).Value, kv.Version
 			replicas[i].Revision, replicas[i].ModRevision = kv.ModRevision, kv.ModRevision
+			replicas[i].stamp = stampOf(kv)
 			found = true
 		}
 	}

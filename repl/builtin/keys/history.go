@@ -43,9 +43,9 @@ func (c change) Line(quote func(string) string) string {
 
 var history = &command.Command{
 	Name: "history", Args: "KEY", Help: "Show the versions of a key, newest first.", Paged: true,
-	More: "Old versions are kept until the history is compacted. In a script, each line is put REV KEY VALUE or\n" +
-		"delete REV KEY, separated by tabs. If the values do not fit in a table, a terminal shows what each\n" +
-		"version has changed, as `compare` does.",
+	More: "Each version has its time and, in a secured cluster, its author. Old versions are kept until the history\n" +
+		"is compacted. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs. If the\n" +
+		"values do not fit in a table, a terminal shows what each version has changed, as `compare` does.",
 	Example: "history greeting -limit 10",
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
@@ -74,49 +74,6 @@ var history = &command.Command{
 			return all, nil
 		}
 	},
-}
-
-var revert = &command.Command{
-	Name: "revert", Args: "KEY REV", Help: "Restore an old value of a key.", Writes: true,
-	More: "REV is a revision, as `history` shows it, and not a version. If the key did not exist at that revision,\n" +
-		"it is deleted; a person is asked first. You can revert this change, too. The key gets the lease that it\n" +
-		"had then. If that lease has ended, or the key belongs to a lock or an election, nothing changes.\n" +
-		"A revision that is older than the history works only if `history KEY` still lists it.",
-	Example: "revert greeting 12",
-	ForeignFlags: map[string]string{
-		"prefix": "to revert all keys with a prefix, run `backup FILE PREFIX -rev REV`, and then `restore FILE`",
-	},
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		revision, err := argument("REV", args[1], command.Uint[uint64])
-		if err != nil {
-			return nil, err
-		}
-		confirmed, err := confirmRevert(ctx, env, args[0], revision)
-		if !confirmed {
-			return command.Unchanged, err
-		}
-		r, err := unrecorded(env, only(args[0])).Revert(ctx, args[0], revision)
-		answer := reverted{written: writtenOf(r.Header), There: r.KV != nil}
-		if answer.There {
-			answer.versioned = &versioned{r.KV.Version}
-		} else if err == nil {
-			env.Note("The key did not exist at revision %d, so it does not exist now.", revision)
-		}
-		return answer, adviseOnRevert(ctx, env, args[0], revision, err)
-	},
-}
-
-// reverted is the answer to a revert.
-type reverted struct {
-	written
-	There      bool `json:"there" csv:"1"` // the key exists afterwards
-	*versioned `head:"-"`
-	timed
-}
-
-// versioned is a part of an answer about a key that exists.
-type versioned struct {
-	Version uint64 `json:"version" csv:"2"`
 }
 
 var compact = &command.Command{

@@ -74,7 +74,7 @@ var importCommand = &command.Command{
 			}
 			r, err := apply(ctx, env, plan)
 			if plan.Put > plan.Added && r.Put > 0 && session.IsAsked(env) {
-				check.noteOverwritten(ctx, env, "")
+				check.noteOverwritten(ctx, env, enclosing(plan.Keys))
 			}
 			return importedOf(plan, r), err
 		}

@@ -57,6 +57,7 @@ var olderEtcd = words.Regexp(`^3\.[0-6]\.`)
 type revisions struct {
 	Created  uint64 `json:"create_revision" csv:"4" print:"null"`
 	Modified uint64 `json:"mod_revision" csv:"5"`
+	stamp
 }
 
 // pairOf converts a key; nil if it does not exist.
@@ -70,7 +71,7 @@ func pairOf(kv *client.KeyValue) *pair {
 	}
 	return &pair{
 		Key: print.Bytes(kv.Key), Value: value, Version: kv.Version, Lease: kv.Lease,
-		Revision: kv.ModRevision, revisions: revisions{kv.CreateRevision, kv.ModRevision},
+		Revision: kv.ModRevision, revisions: revisions{kv.CreateRevision, kv.ModRevision, stampOf(kv)},
 	}
 }
 

@@ -35,6 +35,9 @@ var list = &command.Command{
 		all := f.Bool("all", false, command.Hidden)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			keys, err := rangeOf(command.First(args))
+			if err == nil {
+				err = r.resolve(ctx, env)
+			}
 			switch {
 			case err != nil:
 				return nil, err

@@ -22,8 +22,8 @@ import (
 // of these commands say what would be lost.
 
 // confirmRevert reports whether to give a key the value that it had at a revision. It asks a person if that would
-// delete the key, or if the number is a version of the key and none of its revisions: `history` shows both.
-func confirmRevert(ctx context.Context, env *command.Env, key string, revision uint64) (bool, error) {
+// delete the key, or if a typed number is a version of the key and none of its revisions: `get` shows both.
+func confirmRevert(ctx context.Context, env *command.Env, key string, revision uint64, isTyped bool) (bool, error) {
 	if !session.IsAsked(env) || revision == 0 { // Revert refuses 0
 		return true, nil
 	}
@@ -41,7 +41,10 @@ func confirmRevert(ctx context.Context, env *command.Env, key string, revision u
 		return false, err
 	}
 	name := syntax.Quote(brief(key, longKey))
-	advice, _ := versionAdvice(ctx, env, key, revision)
+	var advice string
+	if isTyped {
+		advice, _ = versionAdvice(ctx, env, key, revision)
+	}
 	ask := func(fact, action string) bool {
 		return env.Confirm(strings.TrimSpace(fact+" "+advice) + " " + action)
 	}
@@ -102,8 +105,8 @@ func versionAdvice(ctx context.Context, env *command.Env, key string, number uin
 	return "", false
 }
 
-// confirmPlan reports whether to apply the plan of a restore or an import. The question names the keys that it
-// destroys.
+// confirmPlan reports whether to apply the plan of a restore, a revert or an import. The question names the keys that
+// it destroys.
 func confirmPlan(env *command.Env, p *backup.Plan) (bool, error) {
 	var deleted, overwritten lostKeys
 	if session.IsAsked(env) {
@@ -118,10 +121,9 @@ func confirmPlan(env *command.Env, p *backup.Plan) (bool, error) {
 			}
 		}
 	}
-	since, ask := "", " Restore?"
-	if p.IsImport() {
-		ask = " Import?"
-	} else if p.Backup.ClusterID == p.Present.ClusterID {
+	verb, _ := verbs(p)
+	since, ask := "", " "+strings.ToUpper(verb[:1])+verb[1:]+"?"
+	if !p.IsImport() && p.Backup.ClusterID == p.Present.ClusterID {
 		since = fmt.Sprintf(" written after revision %d", p.Backup.Revision)
 	}
 	losses := deleted.sentence("deletes", since) + overwritten.sentence("overwrites", since)

@@ -12,7 +12,8 @@ import (
 	"kv/repl/syntax"
 )
 
-// This file has what the commands share that make a range of keys equal to a file: `restore` and `import -prune`.
+// This file has what the commands share that make a range of keys equal to a file or to its own past: `restore`,
+// `import -prune` and `revert -prefix`.
 
 // planFlags say how a plan is run.
 type planFlags struct{ dryRun, yes bool }

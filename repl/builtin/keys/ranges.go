@@ -25,15 +25,28 @@ func rangeFlags(f *flag.FlagSet) func(prefix string) (client.Range, error) {
 	}
 }
 
-// rangeForKey lets -from and -to take the place of KEY and -prefix.
-func rangeForKey(f *flag.FlagSet) func(*command.Call) error {
-	return func(c *command.Call) error {
-		if !command.Given(f, "from", "to") {
-			return nil
+// rangeForKey lets -from and -to take the place of -prefix and of KEY, which is the first of so many arguments.
+func rangeForKey(arguments int) command.Translation {
+	return func(f *flag.FlagSet) func(*command.Call) error {
+		return func(c *command.Call) error {
+			if !command.Given(f, "from", "to") {
+				return nil
+			}
+			if len(c.Args) < arguments {
+				c.Args = append([]string{""}, c.Args...)
+			}
+			return f.Set("prefix", "true")
 		}
-		if len(c.Args) == 0 {
-			c.Args = []string{""}
-		}
-		return f.Set("prefix", "true")
 	}
+}
+
+// rangeWords returns the flags that stand for a range.
+func rangeWords(keys client.Range) (flags []string) {
+	if keys.From != "" {
+		flags = append(flags, "-from", keys.From)
+	}
+	if keys.To != "" {
+		flags = append(flags, "-to", keys.To)
+	}
+	return flags
 }

@@ -46,12 +46,7 @@ var restore = &command.Command{
 				return nil, err
 			}
 			r.noteOmissions(plan.Backup)
-			return flags.run(ctx, env, plan, func(r backup.Result) any {
-				return restored{
-					Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header), Unchanged: plan.Same,
-					Skipped: plan.Leased, Expired: plan.Expired + r.Expired, Locks: plan.Backup.Locks,
-				}
-			})
+			return flags.run(ctx, env, plan, func(r backup.Result) any { return restoredOf(plan, r) })
 		}
 	},
 }
@@ -125,12 +120,17 @@ func (f *firstBytes) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// summary says what a restore or an import changes.
+// summary says what a restore, a revert or an import changes.
 func summary(p *backup.Plan) string {
 	b, within := p.Backup, ""
 	if p.IsImport() {
 		return fmt.Sprintf("%s to add, %d to change, %d to delete, %d unchanged, %d skipped because of a lease.",
 			words.Count(p.Added, "key"), p.Put-p.Added, p.Delete, p.Same, p.Leased)
+	}
+	changes := fmt.Sprintf(" %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
+		words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased)
+	if p.IsRevert() {
+		return fmt.Sprintf("Back to revision %d:", b.Revision) + changes
 	}
 	count := b.Count
 	if p.Keys != b.Keys {
@@ -144,8 +144,7 @@ func summary(p *backup.Plan) string {
 	if p.Expired > 0 {
 		text += fmt.Sprintf(" %s expired since.", words.Count(p.Expired, "key"))
 	}
-	return text + fmt.Sprintf(" %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
-		words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased)
+	return text + changes
 }
 
 // difference is a key that a restore changes.
@@ -172,7 +171,7 @@ func differences(p *backup.Plan) iter.Seq2[difference, error] {
 	}
 }
 
-// restored is the answer to a restore.
+// restored is the answer to a restore, or to a revert of several keys.
 type restored struct {
 	Put       uint64 `json:"put" csv:"1"`
 	Deleted   uint64 `json:"deleted" csv:"2"`
@@ -182,6 +181,13 @@ type restored struct {
 	timed
 	Expired uint64 `json:"expired"` // keys of the backup
 	Locks   uint64 `json:"locks"`   // keys of locks and elections in the whole backup
+}
+
+func restoredOf(plan *backup.Plan, r backup.Result) restored {
+	return restored{
+		Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header), Unchanged: plan.Same,
+		Skipped: plan.Leased, Expired: plan.Expired + r.Expired, Locks: plan.Backup.Locks,
+	}
 }
 
 // Text implements print.Texter.

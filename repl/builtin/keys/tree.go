@@ -33,6 +33,9 @@ var tree = &command.Command{
 			if depth > 0 {
 				t.depth = int(min(depth, math.MaxInt32))
 			}
+			if err := r.resolve(ctx, env); err != nil {
+				return nil, err
+			}
 			return t.branches(ctx, env, r), nil
 		}
 	},

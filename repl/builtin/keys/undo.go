@@ -2,10 +2,16 @@ package keys
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
+	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
+	"kv/repl/session"
 )
 
 // An undo reads the old keys from the history. But a restore, an import or a copy of many transactions can push its own
@@ -57,13 +63,49 @@ func (u undoCheck) isGone(ctx context.Context, env *command.Env) bool {
 	}
 }
 
-// noteOverwritten says how to see the values that the plan has overwritten. arguments is the text that ends the
-// advised line, with a space before it.
-func (u undoCheck) noteOverwritten(ctx context.Context, env *command.Env, arguments string) {
+// noteOverwritten says how to undo a plan that has overwritten values, and has changed keys in these ranges.
+func (u undoCheck) noteOverwritten(ctx context.Context, env *command.Env, changed ...client.Range) {
 	if u.isGone(ctx, env) {
 		env.Note("The history no longer has the overwritten values.")
 		return
 	}
-	env.Note("`%slist -rev %d%s` shows the overwritten values, until the history is compacted.",
-		env.LineStart, u.plan.Present.Revision, arguments)
+	env.Note("%s", undo(env, u.plan.Present.Revision, changed...))
+}
+
+// undo says how to bring the keys of some ranges back to a revision.
+func undo(env *command.Env, revision uint64, ranges ...client.Range) string {
+	var lines []string
+	var warning string
+	for _, keys := range ranges {
+		line, flags := []string{"revert", keys.From, fmt.Sprint(revision)}, []string{"-prefix"}
+		switch keys {
+		case only(keys.From):
+			flags = nil
+		case client.Prefix(""):
+			warning = " That also undoes all later writes."
+			if !session.IsAsked(env) {
+				flags = append(flags, "-y")
+			}
+		case client.Prefix(keys.From):
+			warning = " That also undoes all later writes under this prefix."
+		default:
+			warning = " That also undoes all later writes in this range."
+			line, flags = slices.Delete(line, 1, 2), rangeWords(keys)
+		}
+		lines = append(lines, "`"+command.PasteLine(env.LineStart, line, flags)+"`")
+	}
+	return "To undo, until the history is compacted: " + strings.Join(lines, ", then ") + "." + warning
+}
+
+// enclosing returns a range that is easy to type, and has all keys from the first to the last of an import: that of
+// their common prefix, unless they are one key.
+func enclosing(keys client.Range) client.Range {
+	prefix := keys.From
+	if keys == only(prefix) {
+		return keys
+	}
+	for !strings.HasPrefix(keys.To, prefix) || !utf8.ValidString(prefix) {
+		prefix = prefix[:len(prefix)-1]
+	}
+	return client.Prefix(prefix)
 }

@@ -15,28 +15,28 @@ func TestHistoryOnTerminal(t *testing.T) {
 	long := strings.Repeat("x", 40)
 	put := func(n string) string { return `put k '{"name":"` + long + `","n":` + n + `}';` }
 	must(t, s, put("1")+put("2")+put("2")+"delete k; put k short; put other 1")
-	want := `put     revision 6  version 1
+	want := `put     revision 6  version 1  TIME ago
  short
-delete  revision 5
-put     revision 4  version 3
+delete  revision 5  TIME ago
+put     revision 4  version 3  TIME ago
 @@ the same value @@
-put     revision 3  version 2
+put     revision 3  version 2  TIME ago
 @@ -1,4 +1,4 @@
  {
    "name": "` + long + `",
 -  "n": 1
 +  "n": 2
  }
-put     revision 2  version 1
+put     revision 2  version 1  TIME ago
  {
    "name": "` + long + `",
    "n": 1
  }
 `
-	if got := must(t, s, "history k"); got != want {
+	if got := must(t, s, "history k"); transcript.Mask(got) != transcript.Mask(want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	if got := must(t, s, "history other"); !strings.HasPrefix(got, "TYPE") {
+	if got := must(t, s, "history other"); !strings.HasPrefix(got, "REV") {
 		t.Errorf("a short value is not in a table:\n%s", got)
 	}
 }

@@ -32,8 +32,9 @@ var watch = &command.Command{
 	},
 	Translate: programAfterDashes,
 	New: func(f *flag.FlagSet) command.Run {
-		var from, count uint64
-		command.Value(f, &from, "from-rev", "start with the changes of revision `REV`", command.Uint)
+		var from when
+		var count uint64
+		command.Value(f, &from, "from-rev", "start with revision `REV`, or at a time such as 10m or 10:30", parseWhen)
 		command.Value(f, &count, "count", "stop after `N` changes", command.Nonzero(command.Uint[uint64]))
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
@@ -52,7 +53,14 @@ var watch = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			options := append(chosen.options(), client.FromRevision(cmp.Or(from, now.Revision+1)), client.WatchAt(*at))
+			first, err := from.resolve(ctx, env)
+			if err != nil {
+				return nil, err
+			}
+			if from.time != "" { // the changes of that revision were made before the time
+				first++
+			}
+			options := append(chosen.options(), client.FromRevision(cmp.Or(first, now.Revision+1)), client.WatchAt(*at))
 			if *previous {
 				options = append(options, client.WatchPrev())
 			}
@@ -145,6 +153,9 @@ func (e event) Text() string {
 		text += "  " + brief(syntax.Quote(string(e.Value)), longValue)
 	}
 	text += "  " + print.Dim(fmt.Sprintf("revision %d", e.Revision))
+	if !e.At.IsZero() {
+		text += "  " + print.Dim(e.signed(e.clock()))
+	}
 	if e.Previous != nil {
 		text += "  " + print.Dim("was "+brief(syntax.Quote(string(e.Previous.Value)), longValue))
 	}

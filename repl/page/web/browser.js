@@ -10,7 +10,8 @@ import { unreadable } from './values.js'
 /** @import { Source } from './values.js' */
 /** @typedef {import('./text.js').Data} Data */
 /** @typedef {{key: Data, folder?: boolean, keys?: number}} Row A line of `tree` or `find`. */
-/** @typedef {{type: string, value: Data | null, revision: number, lease: number | null}} Version A line of `history`. */
+/** @typedef {{modified_at: string | null, modified_by: string | null}} Stamp */
+/** @typedef {{type: string, value: Data | null, revision: number, lease: number | null} & Stamp} Version A line of `history`. */
 /** @typedef {{command: string, word: string, value?: string, regex?: boolean}} Query See browse.go. The word has a character per byte. */
 
 /** @type {HTMLFormElement} */ const form = $('#search')
@@ -191,15 +192,26 @@ function showPath(steps) {
 }
 
 /**
+ * Says when a version was written, in the browser's zone, and by whom.
+ * @param {Stamp} stamp
+ */
+function stampText({ modified_at: at, modified_by: by }) {
+  if (!at) return 'time not recorded'
+  const time = new Date(at), isToday = time.toDateString() === new Date().toDateString()
+  return (isToday ? time.toLocaleTimeString() : time.toLocaleString()) + (by ? ` by ${by}` : '')
+}
+
+/**
  * The newest version is open, and the others open with a click.
  * @param {Version} version
  * @param {number} index
  */
-function drawVersion({ type, value, revision, lease }, index) {
+function drawVersion(version, index) {
+  const { type, value, revision, lease } = version
   const bytes = bytesOf(value ?? ''), text = textOf(bytes.slice(0, mostText), true)
   const age = index ? '' : versions.isCurrent() ? 'now' : 'last known'
   const facts = [age, `revision ${revision}`, type === 'delete' ? 'deleted' : `${grouped(bytes.length)} B`, lease ? 'with a lease' : '']
-  const title = facts.filter(Boolean).join(' · ')
+  const title = [...facts, stampText(version)].filter(Boolean).join(' · ')
   if (type === 'delete') return h('li', { key: revision, class: 'deleted' }, title)
   const shown = bytes.length > mostText ? `${text}…\n(get KEY -raw in the shell prints all of it)` : indented(text)
   const summary = h('summary', {}, h('span', {}, title), h('code', {}, text.slice(0, 200)))

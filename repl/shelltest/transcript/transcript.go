@@ -207,7 +207,8 @@ var masks = []struct {
 }{
 	{regexp.MustCompile(`127\.0\.0\.1:\d+`), "ADDRESS"},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\dT[0-9:.]+(Z|[+-]\d\d:\d\d)`), "MOMENT"},
-	{regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+`), "CLOCK"},
+	{regexp.MustCompile(`\d\d:\d\d:\d\d(\.\d+)?`), "CLOCK"},
+	{regexp.MustCompile(`just now|\d+ min ago`), "TIME ago"},
 	{regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)? ?(ms|s|µs)\b`), "TIME"},
 	{regexp.MustCompile(`_ms":[0-9.e-]+`), `_ms":TIME`},
 	{regexp.MustCompile(`\b[0-9a-f]{16}\b`), "ID"},

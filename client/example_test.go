@@ -259,6 +259,27 @@ func ExampleClient_Revert() {
 	// Output: good, version 3
 }
 
+// A time stands for the revision that the store had then.
+func ExampleClient_RevisionAt() {
+	c, ctx, done := exampleClient()
+	defer done()
+	if _, err := c.Put(ctx, "then/k", []byte("v")); err != nil {
+		log.Fatal(err)
+	}
+	r, err := c.Get(ctx, "then/k")
+	if err != nil {
+		log.Fatal(err)
+	}
+	revision, err := c.RevisionAt(ctx, r.KV.ModifiedAt)
+	fmt.Println(revision >= r.KV.ModRevision, err)
+
+	_, err = c.RevisionAgo(ctx, 24*time.Hour) // the cluster is younger
+	fmt.Println(errors.Is(err, client.ErrCompacted))
+	// Output:
+	// true <nil>
+	// true
+}
+
 func ExampleClient_Compact() {
 	c, ctx, done := exampleClient()
 	defer done()

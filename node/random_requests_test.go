@@ -57,7 +57,7 @@ func randomValue(fd protoreflect.FieldDescriptor) protoreflect.Value {
 		return protoreflect.ValueOfBool(n%2 == 1)
 	case protoreflect.EnumKind:
 		return protoreflect.ValueOfEnum(protoreflect.EnumNumber(int32(n)))
-	case protoreflect.Int64Kind:
+	case protoreflect.Int64Kind, protoreflect.Sfixed64Kind:
 		return protoreflect.ValueOfInt64(int64(n))
 	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
 		if fd.Name() == "protocol_version" {

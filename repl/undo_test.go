@@ -46,7 +46,7 @@ func (p *typist) compact() {
 // pastes types the commands that the last line has shown in backquotes. key takes the place of KEY.
 func (p *typist) pastes(key string) {
 	p.Helper()
-	filled := strings.NewReplacer("KEY", key, "undo-", "$dir/undo-")
+	filled := strings.NewReplacer("KEY", key)
 	var lines []string
 	for _, match := range regexp.MustCompile("`([^`]*)`").FindAllStringSubmatch(p.shown, -1) {
 		lines = append(lines, filled.Replace(match[1]))
@@ -76,14 +76,15 @@ func TestUndoLinesWork(t *testing.T) {
 		}
 		for _, line := range []string{
 			"import $dir/old.json", "copy v/ u/ -prefix -force", "move v/ u/ -prefix -force",
-			"lease grant 1h; put u/a precious -lease 1; put u/c 1 -lease 1; lease revoke 1",
 		} {
 			p.types("put v/a 2; put u/a precious", 0)
 			p.types(line, 0)
 			p.pastes("")
-			if !strings.Contains(p.shown, "precious") {
-				p.Errorf("after %s, the advised line shows: %s", line, p.shown)
-			}
+			p.types("expect get u/a == precious; expect get v/a == 2", 0)
+		}
+		p.types("lease grant 1h; put u/a precious -lease 1; put u/c 1 -lease 1; lease revoke 1", 0)
+		if p.pastes(""); !strings.Contains(p.shown, "precious") {
+			p.Errorf("after lease revoke, the advised line shows: %s", p.shown)
 		}
 	})
 }
@@ -109,7 +110,7 @@ func TestRevertOnCompactedHistory(t *testing.T) {
 	withTypist(t, 1, true, func(p *typist) {
 		p.isCompacted = true
 		p.types("put color blue; put other 1; put color oops", 0) // revisions 2 to 4
-		p.types("history color", 0, "blue 2")
+		p.types("history color", 0, "2 just now blue")
 		p.typesUnasked("revert color 1", print.ExitFailed, "compacted", "`revert color 2`")
 		p.pastes("")
 		p.types("expect get color == blue; put other 2; delete color", 0) // revisions 5 to 7

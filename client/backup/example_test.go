@@ -25,10 +25,12 @@ func ExampleWrite() {
 		log.Fatal(err)
 	}
 	fmt.Println(s.Count, "key")
-	fmt.Println(string(bytes.Split(file.Bytes(), []byte("\n"))[1]))
+	line := bytes.Split(file.Bytes(), []byte("\n"))[1]
+	withoutTime, _, _ := bytes.Cut(line, []byte(`"modified_at"`))
+	fmt.Printf("%s…\n", withoutTime)
 	// Output:
 	// 1 key
-	// {"key":"color","value":"blue","create_revision":2,"mod_revision":2,"version":1}
+	// {"key":"color","value":"blue","create_revision":2,"mod_revision":2,"version":1,…
 }
 
 // A plan says what a restore would change before it changes it.

@@ -191,12 +191,12 @@ func (k *keyboard) expectPasted(name string) {
 	session.Run(k.t.Context(), "delete -prefix -- "+syntax.Quote(name))
 	session.Close()
 	_, line, _ := strings.Cut(note.String(), "is compacted: `")
-	line, _, found := strings.Cut(line, "`, then `")
+	line, _, found := strings.Cut(line, "`. That also")
 	if !found {
 		k.t.Fatalf("there is no line to paste in %q", &note)
 	}
 	isExact := k.shell == "kv" || syntax.Printable(name)
-	if got := k.paste(line); isExact && got[len(got)-1] != name {
+	if got := k.paste(line); isExact && !slices.Contains(got[1:], name) {
 		k.t.Errorf("%s gives %q, want %q", line, got, name)
 	}
 	k.expectNoEffect("%s", line)

@@ -163,8 +163,8 @@ var otherRows = []mistake{
 	{typed: "kv show leader -addr $B", lines: 2, out: "n1"},
 	{typed: "kv remove k -addr $B", keys: "-k"},
 	{typed: "kv -context=b remove dir/", keys: "-dir/x"},
-	{typed: "kv delete dir/ -prefix -addr $B", lines: 2},
-	{typed: "kv restore old.backup -addr $B", lines: 2},
+	{typed: "kv delete dir/ -prefix -addr $B"},
+	{typed: "kv restore old.backup -addr $B"},
 	// Flags and values.
 	{typed: "kv -addr $B lock job echo hello", out: "locked"},
 	{typed: "kv lock job -run echo -n a -b -addr $B", out: "a -b"},

@@ -36,7 +36,7 @@ func TestReadmeConversation(t *testing.T) {
 	t.Parallel()
 	const first = "playground n1[leader] t2 3/3> put color blue"
 	want := first + "\n" + readmeBlock(t, first)
-	times := regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+|[\d.]+ (ms|s)\b`)
+	times := regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+|[\d.]+ (ms|s)\b( ago)?|just now`)
 	reader := regexp.MustCompile(`from n\d  `) // any member may answer a read
 	plain := func(text string) string {
 		return reader.ReplaceAllString(times.ReplaceAllString(text, "TIME"), "from a member  ")

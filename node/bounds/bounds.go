@@ -12,11 +12,11 @@ const (
 
 // Estimates of what an object takes beside its contents.
 const (
-	// KeyValue is a message of that name, of kv's API or etcd's, and the pointer to it.
+	// KeyValue is a message of that name, of etcd's API, and the pointer to it.
 	KeyValue = 128 + 8
-	// Element is a key, condition or operation of a request or of its result. It is more than KeyValue because most
-	// of them are wrapped in a second message.
-	Element = KeyValue + 64
+	// Element is a key, condition or operation of a request or of its result. It has room for kv's KeyValue, the
+	// pointer to it, and the second message in which most of them are wrapped.
+	Element = 152 + 8 + 64
 	// EtcdPart is a condition or operation of etcd's API, with its translation into kv's.
 	EtcdPart = 512
 	// Call is an open call: the stacks of its goroutines, gRPC's stream and the headers.

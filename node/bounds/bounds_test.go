@@ -25,7 +25,7 @@ func TestSum(t *testing.T) {
 func TestRelations(t *testing.T) {
 	const pointer = 8
 	for claim, holds := range map[string]bool{
-		"kv's KeyValue fits its estimate":               reflect.TypeFor[kvv1.KeyValue]().Size()+pointer <= KeyValue,
+		"kv's KeyValue fits its estimate":               reflect.TypeFor[kvv1.KeyValue]().Size()+pointer+64 <= Element,
 		"etcd's KeyValue fits its estimate":             reflect.TypeFor[mvccpb.KeyValue]().Size()+pointer <= KeyValue,
 		"a stream waits before gRPC would block":        StreamUnsent < 64*kib,
 		"a connection has half of its port's budget":    2*ConnUnsent == Unsent(Held),

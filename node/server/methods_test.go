@@ -47,6 +47,10 @@ func (echo) History(*kvv1.HistoryRequest, grpc.ServerStreamingServer[kvv1.Histor
 	return kverr.ErrInvalid.Withf("History")
 }
 
+func (echo) RevisionAt(context.Context, *kvv1.RevisionAtRequest) (*kvv1.RevisionAtResponse, error) {
+	return named[kvv1.RevisionAtResponse]("RevisionAt")
+}
+
 func (echo) Revert(context.Context, *kvv1.RevertRequest) (*kvv1.RevertResponse, error) {
 	return named[kvv1.RevertResponse]("Revert")
 }

@@ -114,6 +114,9 @@ func (c Config) validate() error {
 			return fmt.Errorf("%s is %d, but must be between 1 and 65535", what, port)
 		}
 	}
+	if c.Learner && c.Bootstrap {
+		return errors.New("a learner cannot create a cluster")
+	}
 	if c.MaxClusterVersion < kvv1.Version2 {
 		return fmt.Errorf("-max-cluster-version is %d, but this version of kv needs at least %d", c.MaxClusterVersion, kvv1.Version2)
 	}

@@ -20,7 +20,10 @@ import (
 // may have moved. It also checks that the addresses lead to its own cluster; see AwaitOtherCluster. Join waits for
 // neither, unless the node has always been the only member of an open cluster. It then asks once, and returns
 // ErrClusterMismatch if another cluster answers and its own has never had a key.
-func (n *Node) Join(ctx context.Context, addrs []string) error {
+func (n *Node) Join(ctx context.Context, addrs []string) error { return n.JoinAs(ctx, addrs, false) }
+
+// JoinAs is Join. If learner is set, it acts as if Config.Learner were. Further error: ErrUpgrading.
+func (n *Node) JoinAs(ctx context.Context, addrs []string, learner bool) error {
 	n.joining.Lock()
 	defer n.joining.Unlock()
 	if n.ctx.Err() != nil {
@@ -40,7 +43,7 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 		return nil
 	}
 	n.stopRefusing() // the leader calls before it answers
-	cluster, err := n.joinRequest().Send(ctx, addrs)
+	cluster, err := n.joinRequest(learner).Send(ctx, addrs)
 	if err != nil {
 		n.wait()
 		return err
@@ -131,10 +134,11 @@ func (n *Node) warnOfDisplaced(rows []*kvv1.Member) {
 	}
 }
 
-func (n *Node) joinRequest() join.Request {
+func (n *Node) joinRequest(learner bool) join.Request {
 	return join.Request{
 		Self:            n.self,
 		OtherName:       n.otherName,
+		Learner:         learner || n.cfg.Learner,
 		Keyring:         n.keyring(),
 		Token:           n.cfg.Token,
 		Now:             n.cfg.Now,
@@ -188,7 +192,21 @@ func (n *Node) awaitFounders(m *member) {
 
 // AwaitVoter returns when the node has become a voter, which happens soon after it has joined. A node with Peers
 // waits for its cluster first. Errors: ErrWaiting, and that of ctx.
-func (n *Node) AwaitVoter(ctx context.Context) error {
+func (n *Node) AwaitVoter(ctx context.Context) error { return n.awaitMember(ctx, (*member).votes) }
+
+// AwaitRole is AwaitVoter, but also returns when the node knows that it stays a learner.
+func (n *Node) AwaitRole(ctx context.Context) error { return n.awaitMember(ctx, (*member).hasRole) }
+
+// StaysLearner reports whether the node is a permanent learner, as far as it has applied its log.
+func (n *Node) StaysLearner() bool {
+	m := n.member.Load()
+	return m != nil && m.replica.Row().GetStaysLearner()
+}
+
+// hasRole reports whether the member has finished joining: it votes, or is a permanent learner.
+func (m *member) hasRole() bool { return m.votes() || m.replica.Row().GetStaysLearner() }
+
+func (n *Node) awaitMember(ctx context.Context, cond func(*member) bool) error {
 	if n.seeker != nil {
 		select {
 		case <-n.joined:
@@ -200,5 +218,5 @@ func (n *Node) AwaitVoter(ctx context.Context) error {
 	if m == nil {
 		return kverr.ErrWaiting
 	}
-	return m.consensus.Await(ctx, m.votes)
+	return m.consensus.Await(ctx, func() bool { return cond(m) })
 }

@@ -37,8 +37,10 @@ type Recovery struct {
 	// Keys and Revision are those of the store with all entries applied.
 	Keys     int
 	Revision uint64
-	// Voters are the names of the voters, this member's among them.
+	// Voters are the names of the voters.
 	Voters []string
+	// Learner: the member is a permanent learner. No write has waited for it, so it may lack confirmed writes.
+	Learner bool
 	// Removed and Diverged say that the member has stopped for good, and has marked its directory.
 	Removed, Diverged bool
 	// Lost names the parts that the directory has lost, so that its member does not start. It is nil if there are none.
@@ -58,8 +60,8 @@ type Recovery struct {
 const probeWithin = time.Second
 
 // OpenRecovery reads a data directory and checks that a cluster can be recovered from it. It changes no data. It
-// refuses a directory that is in use or has wrong bytes, one of a node that waits, one of a learner that could still
-// start, and one of a cluster that another member still runs for.
+// refuses a directory that is in use or has wrong bytes, one of a node that waits, one of a member that is still
+// joining, and one of a cluster that another member still runs for.
 func OpenRecovery(ctx context.Context, dataDir string) (*Recovery, error) {
 	return Config{DataDir: dataDir}.OpenRecovery(ctx)
 }
@@ -122,6 +124,8 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 			r.Voters = append(r.Voters, server.Name())
 		}
 	}
+	own, _ := r.survivor.State.Member(r.Name)
+	r.Learner = own.GetStaysLearner() && own.GetIncarnation() == r.id.Incarnation && !slices.Contains(r.Voters, r.Name)
 	mark := safeguard.ReadMark(r.dir, r.Name)
 	// A voter that is only given up is recovered like any other voter, because its cluster may serve again.
 	isOneOfVoters := len(r.Voters) > 1 && slices.Contains(r.Voters, r.Name)
@@ -144,6 +148,7 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return r, r.probe(ctx, "")
 	case r.Removed, r.Lost != nil: // the lost entries may have made a learner a voter
 		return r, r.probe(ctx, r.Name)
+	case r.Learner:
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
 	case len(r.Voters) == 1:

@@ -20,6 +20,8 @@ type Stats struct {
 	Voters, ReachableVoters int
 	// LeaderChanges is how often the node has learned of a leader.
 	LeaderChanges uint64
+	// Learners and ReachableLearners are the same for the members without a vote.
+	Learners, ReachableLearners int
 	// Replacements is the number of members that returned without their data, and that the node replaced as the leader.
 	Replacements uint64
 	// Syncs has the fsyncs of Raft's log and vote, and Writes the writes that the node has completed as the leader.
@@ -54,12 +56,13 @@ func (n *Node) Stats() Stats {
 	s.LeaderChanges = m.recorder.LeaderChanges()
 	s.Replacements = m.manager.Replacements()
 	for _, server := range m.consensus.Servers() {
+		all, reachable := &s.Voters, &s.ReachableVoters
 		if !server.Voter {
-			continue
+			all, reachable = &s.Learners, &s.ReachableLearners
 		}
-		s.Voters++
+		*all++
 		if status.GetRole() == kvv1.Role_ROLE_LEADER && (server.ID == m.replica.ID || m.consensus.Follower(server.ID).Answers) {
-			s.ReachableVoters++
+			*reachable++
 		}
 	}
 	return s
@@ -88,13 +91,14 @@ func (n *Node) Live() error {
 }
 
 // Ready returns nil if the node can serve linearizable reads: it reaches a leader that has a majority, and has applied
-// what was committed before the call. A node with Peers must also vote, so that a rolling restart waits for that.
+// what was committed before the call. A node with Peers must also vote, so that a rolling restart waits for that,
+// unless it is a permanent learner.
 // Errors: ErrWaiting, ErrNoLeader, ErrNoQuorum, ErrStopping, ErrClusterMismatch, ErrNotVoter, and those of ctx.
 func (n *Node) Ready(ctx context.Context) error {
 	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
-	if len(n.cfg.Peers) > 0 && !n.member.Load().votes() {
+	if len(n.cfg.Peers) > 0 && !n.member.Load().hasRole() {
 		return kverr.ErrNotVoter.Withf("node %q is still a learner", n.cfg.Name)
 	}
 	return nil

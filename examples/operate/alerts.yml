@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: "No member {{ with $labels.cluster }}of {{ . }} {{ end }}answers and knows a leader. The cluster accepts no writes."
       - alert: KVNoLeader
-        expr: kv_raft_has_leader == 0
+        expr: kv_raft_has_leader == 0 unless on (job, instance) kv_raft_is_learner == 1
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -47,6 +47,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} voters answer the leader {{ $labels.instance }}. The cluster needs a majority."
+      - alert: KVLearnerUnreachable
+        expr: kv_raft_learners - kv_raft_reachable_learners > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Learners that do not answer the leader {{ $labels.instance }}: {{ $value }}. No write waits for them."
       - alert: KVMemberReplaced
         expr: increase(kv_member_replacements_total[1h]) > 0
         labels: {severity: warning}

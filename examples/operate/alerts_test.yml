@@ -48,6 +48,24 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "No member answers and knows a leader. The cluster accepts no writes."}
 
+  - name: a learner that is cut off is only a warning
+    interval: 15s
+    input_series:
+      - {series: 'kv_raft_has_leader{job="kv", instance="n1"}', values: 1x20}
+      - {series: 'kv_raft_learners{job="kv", instance="n1"}', values: 1x20}
+      - {series: 'kv_raft_reachable_learners{job="kv", instance="n1"}', values: 1x3 0x17}
+      - {series: 'kv_raft_has_leader{job="kv", instance="n4"}', values: 1x3 0x17}
+      - {series: 'kv_raft_is_learner{job="kv", instance="n4"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: KVLearnerUnreachable}
+      - {eval_time: 4m, alertname: KVNoLeader}
+      - {eval_time: 4m, alertname: KVClusterDown}
+      - eval_time: 4m
+        alertname: KVLearnerUnreachable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kv, instance: n1}
+            exp_annotations: {summary: "Learners that do not answer the leader n1: 1. No write waits for them."}
+
   - name: the leader changes once, then often
     interval: 15s
     input_series:

@@ -120,6 +120,8 @@ func verbPhrase(e *kvv1.Event) string {
 		return "added " + e.Peer + " to the cluster as a learner"
 	case kvv1.Event_KIND_MEMBER_PROMOTED:
 		return "made " + e.Peer + " a voter"
+	case kvv1.Event_KIND_MEMBER_DEMOTED:
+		return "made " + e.Peer + " a learner"
 	case kvv1.Event_KIND_MEMBER_REMOVED:
 		return "removed " + e.Peer + " from the cluster"
 	}

@@ -23,8 +23,8 @@ import (
 type Node interface {
 	// Cluster returns the ID and the name of the node's cluster, "" while it has none.
 	Cluster() (id, name string)
-	// Join makes a waiting node a member of the cluster at one of the client addresses.
-	Join(ctx context.Context, addrs []string) error
+	// JoinAs makes a waiting node a member of the cluster at one of the client addresses, and perhaps a permanent learner.
+	JoinAs(ctx context.Context, addrs []string, learner bool) error
 	// Err returns the error that has stopped the node.
 	Err() error
 }

@@ -16,7 +16,7 @@ var _ kvv1.ClusterServer = (*Service)(nil)
 
 // Invite implements kvv1.ClusterServer: a member asks this waiting node to join. A member of the same cluster that
 // has no leader connects to the caller instead: they may both have moved. Errors: ErrAlreadyMember, and those of
-// Node.Join.
+// Node.JoinAs.
 func (s *Service) Invite(ctx context.Context, req *kvv1.InviteRequest) (*kvv1.InviteResponse, error) {
 	if len(req.GetAddresses()) == 0 {
 		return nil, kverr.ErrInvalid.Withf("the invitation has no addresses")
@@ -35,13 +35,13 @@ func (s *Service) Invite(ctx context.Context, req *kvv1.InviteRequest) (*kvv1.In
 		}
 		return &kvv1.InviteResponse{Member: m.Self}, nil
 	}
-	if err := s.cfg.Node.Join(ctx, req.GetAddresses()); err != nil {
+	if err := s.cfg.Node.JoinAs(ctx, req.GetAddresses(), req.GetLearner()); err != nil {
 		return nil, err
 	}
 	if id, cluster := s.cfg.Node.Cluster(); req.GetClusterId() != "" && id != req.GetClusterId() {
 		return nil, kverr.ErrAlreadyMember.Withf("node %q has just joined cluster %q (%s)", name, cluster, id)
 	}
-	return &kvv1.InviteResponse{Member: s.cfg.Self}, nil
+	return &kvv1.InviteResponse{Member: s.cfg.Member().Row()}, nil
 }
 
 // AddMember implements kvv1.ClusterServer: it invites the waiting node at a client address, which then joins
@@ -60,7 +60,7 @@ func (s *Service) AddMember(ctx context.Context, req *kvv1.AddMemberRequest) (*k
 		}
 		return &kvv1.AddMemberResponse{Header: m.CurrentHeader(), Member: moved}, nil
 	}
-	added, err := m.Manager.Invite(ctx, req.GetAddress())
+	added, err := m.Manager.Invite(ctx, req.GetAddress(), req.GetLearner())
 	if err != nil {
 		return nil, err
 	}
@@ -111,10 +111,7 @@ func (s *Service) remove(ctx context.Context, m *Member, name string) (*kvv1.Rem
 		if !errors.Is(err, members.ErrLeads) {
 			return &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: row}, err
 		}
-		if err := m.Consensus.Transfer(ctx, ""); err != nil {
-			return nil, kverr.From(err).WithOutcome(kverr.NotDone) // even if the transfer follows, no removal does
-		}
-		if err := m.awaitReadyLeader(ctx); err != nil {
+		if err := m.handOver(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -127,10 +124,13 @@ func (s *Service) remove(ctx context.Context, m *Member, name string) (*kvv1.Rem
 	return resp, err
 }
 
-// awaitReadyLeader waits until the leader serves reads: before that, a new leader cannot change the
+// handOver transfers leadership, and waits until the next leader serves reads: before that, it cannot change the
 // membership. If this member's own disk is slow, it may never keep up with the leader while clients write. Then it
 // waits for only an election timeout.
-func (m *Member) awaitReadyLeader(ctx context.Context) error {
+func (m *Member) handOver(ctx context.Context) error {
+	if err := m.Consensus.Transfer(ctx, ""); err != nil {
+		return kverr.From(err).WithOutcome(kverr.NotDone) // even if the transfer follows, no change of the members does
+	}
 	for !m.catchesUpWithin(ctx, m.ElectionTimeout) && m.Consensus.Status().SlowSync == 0 {
 		if ctx.Err() != nil {
 			return kverr.From(ctx.Err())

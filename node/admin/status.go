@@ -71,7 +71,7 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 		resp.Peers = s.cfg.CheckPeers(ctx, m.Replica)
 	}
 	resp.Links = m.Manager.CheckLinks(ctx, req.GetCheckLinks())
-	resp.Header = m.CurrentHeader()
+	resp.Header, resp.Self = m.CurrentHeader(), m.Row()
 	status := m.Consensus.Status()
 	resp.Role, resp.ClusterVersion = status.Role, m.Machine.Version()
 	if errors.Is(s.cfg.Node.Err(), kverr.ErrRemoved) {

@@ -58,6 +58,10 @@ func actionOf(req any) []any {
 		return []any{"action", "add member", "address", r.GetAddress()}
 	case *kvv1.RemoveMemberRequest:
 		return []any{"action", "remove member", "member", r.GetName()}
+	case *kvv1.PromoteMemberRequest:
+		return []any{"action", "promote member", "member", r.GetName()}
+	case *kvv1.DemoteMemberRequest:
+		return []any{"action", "demote member", "member", r.GetName()}
 	case *kvv1.TransferLeadershipRequest:
 		return []any{"action", "transfer leadership", "member", r.GetName()}
 	case *kvv1.CompactRequest:

@@ -52,6 +52,7 @@ func (c *Caller) Authorize(req any) error {
 
 	case *kvv1.CompactRequest, *kvv1.SnapshotRequest, *kvv1.StateHashRequest,
 		*kvv1.AddMemberRequest, *kvv1.RemoveMemberRequest, *kvv1.InviteRequest, *kvv1.TransferLeadershipRequest,
+		*kvv1.PromoteMemberRequest, *kvv1.DemoteMemberRequest,
 		*kvv1.EventsRequest, *kvv1.LogEntriesRequest, *kvv1.TraceRequest, *kvv1.SettingsRequest,
 		*kvv1.BackupRequest, *kvv1.RecordBackupRequest,
 		*kvv1.AddUserRequest, *kvv1.SetGrantsRequest, *kvv1.RemoveUserRequest, *kvv1.CreateTokenRequest:

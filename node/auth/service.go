@@ -38,7 +38,7 @@ type Service struct {
 	Write func(context.Context, *kvv1.Command) error
 	// Join adds a node as a learner. It calls admit after all other checks have passed, and while the membership
 	// cannot change.
-	Join   func(ctx context.Context, row *kvv1.Member, admit func() error) error
+	Join   func(ctx context.Context, req *kvv1.JoinRequest, admit func() error) error
 	Header func() *kvv1.Header
 }
 
@@ -152,6 +152,8 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 	switch {
 	case err != nil:
 		return nil, err
+	case row == nil:
+		return &kvv1.EnrollResponse{Header: s.Header(), ClusterVersion: s.Machine.Version()}, nil
 	case row.GetIncarnation() != pki.Fingerprint(r.key):
 		return nil, kverr.ErrInvalid.Withf("the incarnation is not the fingerprint of the key")
 	case k.External() != req.GetExternalCa():
@@ -161,7 +163,7 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 	if req.GetCheckLoopback() && portcheck.OnLoopback(leader.GetRaftAddress()) {
 		return &kvv1.EnrollResponse{Header: s.Header(), LoopbackLeader: leader}, nil
 	}
-	err = s.Join(ctx, row, func() error {
+	err = s.Join(ctx, &kvv1.JoinRequest{Member: row, Learner: req.GetLearner()}, func() error {
 		for _, m := range s.Machine.Members() {
 			if m.GetIncarnation() == row.GetIncarnation() && m.GetName() != row.GetName() {
 				return kverr.ErrInvalidToken.Withf("member %q has already joined with this key", m.GetName())

@@ -1,8 +1,12 @@
 package consensus
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"kv/internal/wait"
+	"kv/proto/kverr"
 )
 
 // A voter that is far behind counts for the majority without helping to reach it: writes stop until it has caught up.
@@ -63,4 +67,21 @@ func (m *membership) CaughtUp(id string) bool {
 		return log.BytesBetween(after, upTo)
 	})
 	return f.Match+PromoteWithin >= commit && log.BytesBetween(f.Match, commit) <= max(promoteWithinBytes, received)
+}
+
+// AwaitCaughtUp returns when a member votes or has caught up. Errors, all "not done": ErrNodeUnreachable, ErrNotLeader,
+// ErrNoLeader, and those of ctx.
+func (m *membership) AwaitCaughtUp(ctx context.Context, id string) error {
+	for !m.info.server(id).Voter && !m.CaughtUp(id) {
+		answers := m.awaitAnswer(ctx, id)
+		switch {
+		case !wait.Sleep(ctx, m.cfg.HeartbeatTimeout/50):
+			return kverr.From(ctx.Err()).Withf("member %q has not caught up yet", Name(id)).WithOutcome(kverr.NotDone)
+		case !m.info.IsLeader():
+			return m.info.NotLeader()
+		case !answers:
+			return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", Name(id))
+		}
+	}
+	return nil
 }

@@ -34,7 +34,7 @@ type library struct {
 	replaceMu wait.Mutex               // held while instance is replaced
 	stuck     chan struct{}            // an instance was reported as stuck; buffered by one
 
-	leaving atomic.Pointer[string]     // the ID of the member that this leader is removing; nil for none
+	leaving atomic.Pointer[string]     // the ID of the member that this leader is removing or demoting; nil for none
 	vote    atomic.Pointer[storedVote] // nil until start; see copyVote
 	contact leaderContact
 	epoch   epoch

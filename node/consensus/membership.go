@@ -257,7 +257,7 @@ func (c *Consensus) transfer(ctx context.Context, name string) error {
 	case name != "" && target.ID == "":
 		return kverr.ErrMemberNotFound.Withf("member %q does not exist", name)
 	case name != "" && !target.Voter:
-		return kverr.ErrNotVoter.Withf("member %q is a learner and cannot lead yet", name)
+		return kverr.ErrNotVoter.Withf("member %q is a learner and cannot lead", name)
 	}
 	if name == "" {
 		target = c.successor(ctx)

@@ -74,7 +74,8 @@ func (s *Survivor) Predecessors(clusterID string) []*kvv1.Predecessor {
 }
 
 // Recover makes the member with an ID the only one of a new cluster. It applies commands to State
-// that name the cluster, let its revision jump and remove the other members, and stores State as a
+// that name the cluster, let its revision jump, remove the other members and clear the mark of a learner,
+// and stores State as a
 // snapshot with a configuration of one voter. The cluster gets the newest version, whose format the
 // data directory must have. Recover may be repeated after a crash.
 //
@@ -99,6 +100,10 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 		if ServerID(m.GetName(), m.GetIncarnation()) != id {
 			remove := &kvv1.RemoveMemberCommand{Name: m.GetName(), Incarnation: m.GetIncarnation()}
 			commands = append(commands, &kvv1.Command{Op: &kvv1.Command_RemoveMember{RemoveMember: remove}})
+		} else if m.GetStaysLearner() {
+			m.StaysLearner = false
+			set := &kvv1.SetMemberCommand{Member: m}
+			commands = append(commands, &kvv1.Command{Op: &kvv1.Command_SetMember{SetMember: set}})
 		}
 	}
 	var data []byte

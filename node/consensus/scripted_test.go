@@ -39,6 +39,8 @@ type scriptedFollower struct {
 func (f *scriptedFollower) Leader() (uint64, raft.ServerID)       { return f.term.Load(), "" }
 func (*scriptedFollower) Applied() uint64                         { return 0 }
 func (*scriptedFollower) Received(*raft.AppendEntriesRequest)     {}
+func (*scriptedFollower) MayLoseVote(raft.ServerID) bool          { return false }
+func (*scriptedFollower) Votes() bool                             { return true }
 func (*scriptedFollower) Candidate(id string, _, _ uint64) string { return id }
 
 // Confirm answers late in another term, so that the leader first gets the answers that are in its favor.

@@ -20,10 +20,19 @@ import (
 // the majority must not come to depend on a member that has not just stored an entry. That it answers is no proof: its
 // disk may hang, or its link may lose large packets.
 
-// Promote makes a learner a voter, if it answers now, has the configuration, and has just stored an entry. In an idle
-// cluster it appends an entry and waits for the learner to store it.
-// Errors: ErrNodeUnreachable, and those of a write.
+// Promote makes a learner a voter. Errors: those of CheckPromotion, and those of a write.
 func (m *membership) Promote(id string) error {
+	if err := m.CheckPromotion(id); err != nil {
+		return err
+	}
+	return m.change(func(r *raft.Raft) raft.Future {
+		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(m.info.server(id).Address), 0, m.cfg.ElectionTimeout)
+	})
+}
+
+// CheckPromotion returns ErrNodeUnreachable unless a learner answers now, has the configuration, and has just stored an
+// entry. In an idle cluster it appends an entry and waits for the learner to store it. Other errors: those of storing.
+func (m *membership) CheckPromotion(id string) error {
 	s := m.info.server(id)
 	ctx, cancel := context.WithTimeout(m.tasks.ctx, m.cfg.ElectionTimeout)
 	defer cancel()
@@ -40,9 +49,7 @@ func (m *membership) Promote(id string) error {
 			return cmp.Or[error](err, kverr.ErrNodeUnreachable.Withf("member %q stores no log entries", Name(id)))
 		}
 	}
-	return m.change(func(r *raft.Raft) raft.Future {
-		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(s.Address), 0, m.cfg.ElectionTimeout)
-	})
+	return nil
 }
 
 // justStored reports whether a member has confirmed new entries within a heartbeat timeout.
@@ -62,15 +69,16 @@ func (m *membership) reach(ctx context.Context, s Server) bool {
 	}
 }
 
-// CheckRemoval returns ErrUnsafeRemoval unless a majority of the voters that would remain store a new entry. Earlier
-// entries do not count: one of the voters may have failed a moment ago. Other errors: those of storing.
-func (m *membership) CheckRemoval(ctx context.Context, id string) error {
+// CheckRemoval is called before a member loses its vote; verb is "remove" or "demote". It returns ErrUnsafeRemoval unless
+// a majority of the voters that would remain store a new entry. Earlier entries do not count: one of the voters may have
+// failed a moment ago. Other errors: those of storing.
+func (m *membership) CheckRemoval(ctx context.Context, id, verb string) error {
 	if !m.info.server(id).Voter {
 		return nil
 	}
 	left := slices.DeleteFunc(m.info.Servers(), func(s Server) bool { return !s.Voter || s.ID == id })
 	if len(left) == 0 {
-		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", Name(id))
+		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: it is the only voter", verb, Name(id))
 	}
 	majority := quorum.Majority(len(left))
 	storing, err := m.storing(ctx, left, majority)
@@ -78,11 +86,11 @@ func (m *membership) CheckRemoval(ctx context.Context, id string) error {
 	case err != nil || storing >= majority:
 		return err
 	case answering < majority:
-		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters can be reached, which is no majority",
-			Name(id), answering, len(left))
+		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of the other %d voters can be reached, which is no majority",
+			verb, Name(id), answering, len(left))
 	default:
-		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters store new log entries, which is no majority",
-			Name(id), storing, len(left))
+		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of the other %d voters store new log entries, which is no majority",
+			verb, Name(id), storing, len(left))
 	}
 }
 
@@ -137,4 +145,29 @@ func (m *membership) Remove(id string) error {
 	m.library.leaving.Store(&id)
 	defer m.library.leaving.Store(nil)
 	return m.change(func(r *raft.Raft) raft.Future { return r.RemoveServer(raft.ServerID(id), 0, m.cfg.ElectionTimeout) })
+}
+
+// Demote makes another voter a learner; see CheckRemoval. For the same reason as in Remove, the member gets the entry
+// only once it is committed.
+func (m *membership) Demote(id string) error {
+	m.library.leaving.Store(&id) // the library begins to send the entry before its configuration shows the change
+	defer m.library.leaving.Store(nil)
+	return m.change(func(r *raft.Raft) raft.Future { return r.DemoteVoter(raft.ServerID(id), 0, m.cfg.ElectionTimeout) })
+}
+
+// mayLoseVote reports whether the log may have an uncommitted demotion of a member. It may be that of an earlier
+// leader. So until a new leader has applied an entry of its term, that holds for each learner.
+func (i *info) mayLoseVote(id string) bool {
+	leaving, s := i.library.leaving.Load(), i.server(id) // in this order, because a demotion ends the first
+	switch {
+	case s.ID == "":
+		return false
+	case leaving != nil && *leaving == id:
+		return true
+	case s.Voter:
+		return false
+	}
+	_, term := i.library.applier.machine.Applied()
+	votes := func(committed Server) bool { return committed.ID == id && committed.Voter }
+	return term != i.Term() || slices.ContainsFunc(i.library.applier.committed().servers, votes)
 }

@@ -33,7 +33,8 @@ func (l *levels) of(e *kvv1.Event) slog.Level {
 		}
 		return slog.LevelInfo
 	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_QUORUM_REGAINED,
-		kvv1.Event_KIND_MEMBER_JOINED, kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_OVERWRITTEN:
+		kvv1.Event_KIND_MEMBER_JOINED, kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_DEMOTED,
+		kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_OVERWRITTEN:
 		return slog.LevelInfo
 	case kvv1.Event_KIND_LEADER:
 		if !l.stopped || e.GetPeer() != "" {

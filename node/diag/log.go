@@ -169,6 +169,9 @@ func describe(c *kvv1.Command) (kind, text string) {
 	case *kvv1.Command_CheckpointLeases:
 		return "lease checkpoint", "record the time that leases have left"
 	case *kvv1.Command_SetMember:
+		if row := op.SetMember.GetMember(); row.GetStaysLearner() {
+			return "learner", "register learner " + shownName(row.GetName())
+		}
 		return "member", "register member " + shownName(op.SetMember.GetMember().GetName())
 	case *kvv1.Command_RemoveMember:
 		return "removed member", "remove member " + shownName(op.RemoveMember.GetName())

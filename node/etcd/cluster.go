@@ -69,6 +69,24 @@ func (a *api) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.
 	return &pb.MemberRemoveResponse{Header: list.GetHeader(), Members: slices.Delete(list.Members, i, i+1)}, err
 }
 
+// MemberPromote implements pb.ClusterServer. Unlike etcd, it waits for a learner that is catching up.
+func (a *api) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
+	list, i, err := a.findMember(ctx, r.GetID())
+	if i < 0 {
+		return nil, cmp.Or(err, rpctypes.ErrGRPCMemberNotFound)
+	}
+	member := list.Members[i]
+	if !member.GetIsLearner() {
+		return nil, rpctypes.ErrGRPCMemberNotLearner
+	}
+	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.PromoteMember, &kvv1.PromoteMemberRequest{Name: member.GetName()})
+	if errors.Is(err, kverr.ErrNodeUnreachable) && kverr.From(err).Outcome == kverr.NotDone {
+		return nil, rpctypes.ErrGRPCLearnerNotReady
+	}
+	member.IsLearner = false
+	return &pb.MemberPromoteResponse{Header: list.GetHeader(), Members: list.GetMembers()}, err
+}
+
 // MoveLeader implements pb.MaintenanceServer.
 func (a *api) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
 	list, i, err := a.findMember(ctx, r.GetTargetID())

@@ -66,15 +66,14 @@ func toEtcd(err error) error {
 
 // alternatives has advice for the unsupported methods, by the prefix of their names.
 var alternatives = map[string]string{
-	"Snapshot":      "use `kv backup FILE`",
-	"Downgrade":     "use `kv backup` and `kv restore`",
-	"MemberAdd":     "start the new member with `kv node -join ADDRESS`",
-	"MemberPromote": "a learner becomes a voter by itself; see `kv members`",
-	"MemberUpdate":  "restart the member with `kv node -advertise-raft ADDRESS`",
-	"AuthEnable":    "create a secured cluster with `kv node -bootstrap -secure`",
-	"AuthDisable":   "use `kv backup`, and `kv restore` into an open cluster",
-	"User":          "use `kv user add`, `kv user set`, `kv user remove` and `kv user list`",
-	"Role":          "grant prefixes to users with `kv user set`",
+	"Snapshot":     "use `kv backup FILE`",
+	"Downgrade":    "use `kv backup` and `kv restore`",
+	"MemberAdd":    "start the new member with `kv node -join ADDRESS`",
+	"MemberUpdate": "restart the member with `kv node -advertise-raft ADDRESS`",
+	"AuthEnable":   "create a secured cluster with `kv node -bootstrap -secure`",
+	"AuthDisable":  "use `kv backup`, and `kv restore` into an open cluster",
+	"User":         "use `kv user add`, `kv user set`, `kv user remove` and `kv user list`",
+	"Role":         "grant prefixes to users with `kv user set`",
 }
 
 // unsupported returns the error of a method that kv does not have, and nil for the others.

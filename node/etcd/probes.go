@@ -8,8 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/status"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
 // check is a part of /livez or /readyz. The names are etcd's.
@@ -71,9 +72,10 @@ func (g *gateway) checkRead(ctx context.Context) error {
 	return g.awaitReadIndex(ctx)
 }
 
+// checkVoter fails while a member is joining. Unlike a learner of etcd, a permanent learner serves all requests.
 func (g *gateway) checkVoter(ctx context.Context) error {
-	s, err := g.Status(ctx, new(pb.StatusRequest))
-	if s.GetIsLearner() {
+	s, err := call(ctx, g.api, kvv1.ClusterServer.Status, new(kvv1.StatusRequest))
+	if s.GetRole() == kvv1.Role_ROLE_LEARNER && !s.GetSelf().GetStaysLearner() {
 		return errors.New("not supported for learner")
 	}
 	return err

@@ -21,12 +21,13 @@ func (ms members) find(name string) (int, bool) {
 	})
 }
 
-// with adds m, or gives the member of its name and incarnation the addresses
-// and the version of m. It keeps nothing of m.
+// with adds m, or gives the member of its name and incarnation the addresses,
+// the version and the mark of m. It keeps nothing of m.
 func (ms members) with(m *kvv1.Member) (members, error) {
 	m = &kvv1.Member{
 		Name: strings.Clone(m.GetName()), Incarnation: strings.Clone(m.GetIncarnation()),
 		RaftAddress: strings.Clone(m.GetRaftAddress()), KvAddress: strings.Clone(m.GetKvAddress()), Version: strings.Clone(m.GetVersion()),
+		StaysLearner: m.GetStaysLearner(),
 	}
 	i, known := ms.find(m.GetName())
 	switch {

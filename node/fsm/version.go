@@ -13,14 +13,14 @@ import kvv1 "kv/proto/kv/v1"
 //	4        see NeededVersion                lets users share a migrated lease (migrated.go), keeps
 //	                                          tombstones (resume.go), and writes snapshots of format 7
 //	5        see NeededVersion                gives each version of a key its time and author (stamp.go,
-//	                                          times.go), and writes snapshots of format 8
+//	                                          times.go), marks permanent learners, and writes snapshots of format 8
 
 // NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
 // there may be members that would stop at the command. The command that raises the version is an
 // exception: the leader proposes it once all members support the new one.
 func NeededVersion(c *kvv1.Command) uint32 {
 	switch {
-	case c.GetByMember():
+	case c.GetByMember(), c.GetSetMember().GetMember().GetStaysLearner(), c.GetSetMember().GetReplaces() != "":
 		return kvv1.Version5
 	case c.GetGrantLease().GetMigrated(), c.GetAutomatic():
 		return kvv1.Version4

@@ -81,13 +81,21 @@ func knows(l *kvv1.Lineage, id string) bool {
 	return find(l.GetMembers(), id) != nil || Former(l, id) != nil
 }
 
-// missesChange reports whether other has a joining, a promotion or a removal that l lacks.
+// missesChange reports whether other has a joining, a promotion, a demotion or a removal that l lacks.
 func missesChange(l, other *kvv1.Lineage) bool {
-	joinedOrPromoted := func(m *kvv1.LineageMember) bool {
+	isFurther := func(m *kvv1.LineageMember) bool {
 		own := find(l.GetMembers(), m.GetId())
-		return !knows(l, m.GetId()) || (own != nil && m.GetVoter() && !own.GetVoter())
+		return !knows(l, m.GetId()) || (own != nil && voteChanges(m) > voteChanges(own))
 	}
-	return slices.ContainsFunc(other.GetMembers(), joinedOrPromoted) || hasFormerOf(l, other)
+	return slices.ContainsFunc(other.GetMembers(), isFurther) || hasFormerOf(l, other)
+}
+
+// voteChanges returns how often a member has got or lost its vote. Each member begins without one.
+func voteChanges(m *kvv1.LineageMember) uint32 {
+	if m.GetVoter() {
+		return 2*m.GetDemotions() + 1
+	}
+	return 2 * m.GetDemotions()
 }
 
 // hasFormerOf reports whether l has a member that other has removed.

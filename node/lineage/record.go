@@ -92,6 +92,14 @@ func (r *Record) Install(e Entry, members []*kvv1.LineageMember, leaders *kvv1.L
 		l.Predecessors = leaders.GetPredecessors()
 	}
 	configure(l, e, members)
+	for _, m := range l.Members { // a snapshot does not count demotions, and the leader's lineage may be further
+		if known := find(leaders.GetMembers(), m.GetId()); known != nil {
+			m.Demotions = known.GetDemotions()
+			if m.GetVoter() && !known.GetVoter() {
+				m.Demotions = max(m.Demotions, 1) - 1
+			}
+		}
+	}
 }
 
 // Succeed records what a recovery says of the new cluster: the clusters that it replaces, and the members that it has
@@ -109,9 +117,14 @@ func configure(l *kvv1.Lineage, e Entry, members []*kvv1.LineageMember) {
 	// A node that was removed before it had the answer to its request to join may join again with the same ID.
 	l.Former = slices.DeleteFunc(l.Former, func(m *kvv1.LineageMember) bool { return find(members, m.GetId()) != nil })
 	for _, m := range l.Members {
-		if find(members, m.GetId()) == nil {
+		switch now := find(members, m.GetId()); {
+		case now == nil:
 			m.Voter, m.RemovedIndex, m.RemovedAt = false, e.Index, e.AppendedAt
 			l.Former = append(l.Former, m)
+		case m.GetVoter() && !now.GetVoter():
+			now.Demotions = m.GetDemotions() + 1
+		default:
+			now.Demotions = m.GetDemotions()
 		}
 	}
 	l.Members = members

@@ -11,8 +11,8 @@ import (
 
 // Add adds the sender as a learner or, if it is a member already, updates its addresses. It may be repeated.
 // admit is the last check before the membership changes.
-// Errors: ErrNotLeader, ErrNoLeader, ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrRemoved, ErrVersion, and
-// those of a write.
+// Errors: ErrNotLeader, ErrNoLeader, ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrRemoved, ErrVersion,
+// ErrUpgrading, and those of a write.
 func (m *Manager) Add(ctx context.Context, req *kvv1.JoinRequest, admit func() error) (*kvv1.JoinResponse, error) {
 	row, hasCluster := req.GetMember(), req.GetClusterId() != ""
 	if err := validRow(row); err != nil {
@@ -42,11 +42,14 @@ func (m *Manager) Add(ctx context.Context, req *kvv1.JoinRequest, admit func() e
 	if err := m.checkVersion(row); err != nil {
 		return nil, err
 	}
+	if err := m.checkLearners(); err != nil && req.GetLearner() {
+		return nil, err
+	}
 	if err := admit(); err != nil {
 		return nil, err
 	}
 	isNew := !hasServer(m.Consensus.Servers(), ServerID(row))
-	if err := m.update(ctx, row); err != nil {
+	if err := m.update(ctx, row, req.GetLearner()); err != nil {
 		return nil, err
 	}
 	if isNew {
@@ -60,7 +63,7 @@ func (m *Manager) checkJoin(row *kvv1.Member, hasCluster bool) error {
 	old, exists := m.Machine.Member(row.GetName())
 	_, leaving := m.roster.leaving(row.GetName())
 	switch {
-	case exists && old.GetIncarnation() == row.GetIncarnation():
+	case exists && old.GetIncarnation() == row.GetIncarnation() && !leaving: // a predecessor may be leaving
 		return nil
 	case hasCluster || leaving: // a member learns of its removal from checkNotRemoved, and a new node retries
 		return kverr.ErrNoLeader.Withf("the removal of member %q is not complete yet", row.GetName())
@@ -82,7 +85,7 @@ func (m *Manager) checkVersion(row *kvv1.Member) error {
 
 // Invite asks the waiting node at a client address to join this cluster, and returns its row. Any member that has a leader
 // may call it. Errors: ErrNodeUnreachable, ErrNotKV, ErrAlreadyMember, ErrNoLeader, and those of Add.
-func (m *Manager) Invite(ctx context.Context, address string) (*kvv1.Member, error) {
+func (m *Manager) Invite(ctx context.Context, address string, learner bool) (*kvv1.Member, error) {
 	conn, err := m.dialer.dial(address)
 	if err != nil {
 		return nil, err
@@ -95,7 +98,9 @@ func (m *Manager) Invite(ctx context.Context, address string) (*kvv1.Member, err
 		return nil, err
 	}
 	clusterID, name := m.Machine.Cluster()
-	invite := &kvv1.InviteRequest{ClusterId: clusterID, ClusterName: name, Addresses: []string{m.Self.GetKvAddress()}}
+	invite := &kvv1.InviteRequest{
+		ClusterId: clusterID, ClusterName: name, Addresses: []string{m.Self.GetKvAddress()}, Learner: learner,
+	}
 	resp, err := kvv1.NewClusterClient(conn).Invite(ctx, invite)
 	if err != nil && m.dialer.Guard != nil && errors.Is(conn.Explain(err), kverr.ErrUntrusted) {
 		return nil, kverr.ErrInvalid.Withf("a node joins a secured cluster by itself: run `token`, and start the node with -join and -token")

@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	"kv/node/consensus"
-	kvv1 "kv/proto/kv/v1"
 )
 
-// Align updates the Raft configuration: learners that have caught up become voters, and removals that have begun are
-// completed.
+// Align updates the Raft configuration: learners that have caught up become voters unless they are permanent, and
+// removals and demotions that have begun are completed.
 func (m *Manager) Align(ctx context.Context) {
 	if !slices.ContainsFunc(m.Consensus.Servers(), m.misplaced) {
 		return
@@ -21,8 +20,8 @@ func (m *Manager) Align(ctx context.Context) {
 			continue
 		}
 		change := m.promote
-		if !m.roster.hasRow(s) {
-			change = m.resumeRemoval
+		if !m.roster.shouldVote(s) {
+			change = m.resume
 		}
 		if err := change(ctx, s); err != nil {
 			m.Logger.Debug("cannot change the Raft configuration yet", "member", s.Name(), "error", err)
@@ -30,15 +29,14 @@ func (m *Manager) Align(ctx context.Context) {
 	}
 }
 
-// misplaced reports whether Align must change a server: a learner that has caught up, or one that is being removed.
+// misplaced reports whether Align must change a server: one that is being removed or demoted, or a learner that has
+// caught up and is not meant to stay one.
 func (m *Manager) misplaced(s consensus.Server) bool {
-	return !m.roster.hasRow(s) || !s.Voter && m.Consensus.CaughtUp(s.ID)
-}
-
-func (m *Manager) promote(_ context.Context, s consensus.Server) error {
-	if err := m.Consensus.Promote(s.ID); err != nil {
-		return err
+	switch {
+	case !m.roster.hasRow(s):
+		return true
+	case m.roster.staysLearner(s):
+		return s.Voter
 	}
-	m.Record(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_PROMOTED, Peer: s.Name()})
-	return nil
+	return !s.Voter && m.Consensus.CaughtUp(s.ID)
 }

@@ -86,6 +86,9 @@ func (r *Registration) Run(ctx context.Context) {
 				others = append(others, s)
 			}
 		}
+		// Each silent member costs an election timeout, and a learner does not lead.
+		voters := slices.DeleteFunc(slices.Clone(others), func(s consensus.Server) bool { return !s.Voter })
+		others = append(voters, slices.DeleteFunc(others, func(s consensus.Server) bool { return s.Voter })...)
 		if err := r.register(ctx, others); err != nil {
 			r.Logger.Debug("cannot register with the cluster", "error", err)
 		}
@@ -95,7 +98,7 @@ func (r *Registration) Run(ctx context.Context) {
 // isCurrent reports whether the member table and the Raft configuration have this member's addresses.
 func (r *Registration) isCurrent() bool {
 	row, ok := r.Machine.Member(r.Self.GetName())
-	return ok && proto.Equal(row, r.Self) && slices.ContainsFunc(r.Consensus.Servers(), func(s consensus.Server) bool {
+	return ok && proto.Equal(row, r.Row()) && slices.ContainsFunc(r.Consensus.Servers(), func(s consensus.Server) bool {
 		return s.ID == r.ID && s.Address == r.Self.GetRaftAddress()
 	})
 }

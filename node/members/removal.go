@@ -15,8 +15,8 @@ import (
 // The first records the decision, so that any leader can complete it. Until the second is committed, the majority may
 // need the member. So it votes, and may even lead, until another member tells it that it was removed.
 
-// ErrLeads says that the member to be removed is this leader. Only its successor removes it.
-var ErrLeads = errors.New("the leader cannot remove itself")
+// ErrLeads says that the member to be removed or demoted is this leader. Only its successor does that.
+var ErrLeads = errors.New("the leader cannot take its own vote")
 
 // Remove removes a member, or completes its removal. Errors: ErrMemberNotFound, ErrUnsafeRemoval, ErrLeads, and those of
 // a write.
@@ -39,15 +39,8 @@ func (m *Manager) remove(ctx context.Context, name string) (*kvv1.Member, error)
 		}
 		row = rowOf(s)
 	}
-	id := ServerID(row)
-	if len(m.roster.stayingVoters(id)) == 0 {
-		return nil, kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", name)
-	}
-	if err := m.Consensus.CheckRemoval(ctx, id); err != nil {
+	if err := m.checkLossOfVote(ctx, row, "remove"); err != nil {
 		return nil, err
-	}
-	if id == m.ID {
-		return nil, ErrLeads
 	}
 	if listed {
 		remove := &kvv1.RemoveMemberCommand{Name: name, Incarnation: row.GetIncarnation()}
@@ -62,12 +55,29 @@ func (m *Manager) remove(ctx context.Context, name string) (*kvv1.Member, error)
 	return row, nil
 }
 
-// resumeRemoval takes the next step in the removal of a server that has lost its row. m.changes is held.
-func (m *Manager) resumeRemoval(ctx context.Context, s consensus.Server) error {
-	if err := m.Consensus.CheckRemoval(ctx, s.ID); err != nil {
+// checkLossOfVote returns ErrUnsafeRemoval or ErrLeads if this leader must not remove or demote a member, as verb says.
+func (m *Manager) checkLossOfVote(ctx context.Context, row *kvv1.Member, verb string) error {
+	id := ServerID(row)
+	if len(m.roster.stayingVoters(id)) == 0 {
+		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: it is the only voter", verb, row.GetName())
+	}
+	if err := m.Consensus.CheckRemoval(ctx, id, verb); err != nil {
 		return err
 	}
-	if s.ID != m.ID {
+	if id == m.ID {
+		return ErrLeads
+	}
+	return nil
+}
+
+// resume takes the next step in the removal or the demotion of a server. m.changes is held.
+func (m *Manager) resume(ctx context.Context, s consensus.Server) error {
+	switch err := m.Consensus.CheckRemoval(ctx, s.ID, "do without"); {
+	case err != nil:
+		return err
+	case s.ID != m.ID && m.roster.hasRow(s):
+		return m.demote(s)
+	case s.ID != m.ID:
 		return m.dismiss(s, kvv1.Event_CAUSE_BEGUN_EARLIER)
 	}
 	staying := m.roster.stayingVoters(s.ID)

@@ -2,27 +2,29 @@ package members
 
 import (
 	"context"
-	"slices"
 
-	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
 // Replace is Add for a node without a cluster. If a member has its name and is gone, that one is removed first. The node is
-// another incarnation, and begins as a learner. confirm returns an error unless the node answers at the address in its row.
-// Errors: those of confirm, Remove and Add.
-func (m *Manager) Replace(ctx context.Context, row *kvv1.Member, confirm func() error) (*kvv1.JoinResponse, error) {
+// another incarnation, and begins as a learner. It stays one if that member was a permanent learner, whatever it asks
+// for. confirm returns an error unless the node answers at the address in its row. Errors: those of confirm, Remove and Add.
+func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm func() error) (*kvv1.JoinResponse, error) {
+	row := req.GetMember()
 	if err := validRow(row); err != nil {
 		return nil, err
 	}
 	if err := confirm(); err != nil { // not under the lock, which promotions need
 		return nil, err
 	}
+	if _, isKnown := m.Machine.Member(row.GetName()); isKnown {
+		req = &kvv1.JoinRequest{Member: row}
+	}
 	if err := m.removePredecessor(ctx, row, confirm); err != nil {
 		return nil, err
 	}
-	return m.Add(ctx, &kvv1.JoinRequest{Member: row}, func() error { return nil })
+	return m.Add(ctx, req, func() error { return nil })
 }
 
 // removePredecessor removes the member with the name of a node, if there is one. Silence does not show that a voter is gone,
@@ -40,8 +42,7 @@ func (m *Manager) removePredecessor(ctx context.Context, row *kvv1.Member, confi
 	if !exists || old.GetIncarnation() == row.GetIncarnation() {
 		return nil
 	}
-	id := ServerID(old)
-	votes := slices.ContainsFunc(m.Consensus.Servers(), func(s consensus.Server) bool { return s.ID == id && s.Voter })
+	id, votes := ServerID(old), m.roster.votes(old)
 	switch address := old.GetKvAddress(); {
 	case id == m.ID || m.Consensus.Follower(id).Answers || m.Consensus.Connect(serverOf(old)) == nil:
 		return kverr.ErrNameTaken.Withf("another member is named %q, and runs at %s", row.GetName(), address)
@@ -53,11 +54,27 @@ func (m *Manager) removePredecessor(ctx context.Context, row *kvv1.Member, confi
 		return err
 	}
 	m.Logger.Warn("replacing a member that has returned without its data", "member", row.GetName(), "address", row.GetKvAddress())
-	if _, err := m.remove(ctx, row.GetName()); err != nil {
+	if err := m.makeRoom(ctx, old, row); err != nil {
 		return err
 	}
 	m.replacements.Add(1)
 	return nil
+}
+
+// makeRoom removes a member in favor of its successor. The successor of a permanent learner gets its row in the same
+// step, because a failure between two steps would lose the mark. m.changes is held.
+func (m *Manager) makeRoom(ctx context.Context, old, successor *kvv1.Member) error {
+	if !old.GetStaysLearner() {
+		_, err := m.remove(ctx, old.GetName())
+		return err
+	}
+	if err := m.checkLossOfVote(ctx, old, "remove"); err != nil { // its demotion may be incomplete
+		return err
+	}
+	if err := m.writeRow(ctx, marked(successor, true), old.GetIncarnation()); err != nil {
+		return err
+	}
+	return m.dismiss(serverOf(old), kvv1.Event_CAUSE_REQUESTED)
 }
 
 // Replacements returns how many members this member has removed as the leader, because they returned without data.

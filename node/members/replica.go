@@ -20,7 +20,7 @@ type Replica struct {
 	Consensus *consensus.Consensus
 	Machine   *fsm.Machine
 
-	Self     *kvv1.Member     // the row that this member should have in the member table
+	Self     *kvv1.Member     // the row that this member should have in the member table, apart from its mark
 	ID       string           // the server ID of Self
 	Identity storage.Identity // when the member was opened
 
@@ -28,6 +28,15 @@ type Replica struct {
 
 	Events *diag.Events
 	Logger *slog.Logger
+}
+
+// Row returns Self with the mark that the member table has for this member.
+func (r *Replica) Row() *kvv1.Member { return marked(r.Self, r.staysLearner(serverOf(r.Self))) }
+
+// staysLearner reports whether the member table marks a server as a permanent learner.
+func (r *Replica) staysLearner(s consensus.Server) bool {
+	row, _ := r.Machine.Member(s.Name())
+	return row.GetStaysLearner() && ServerID(row) == s.ID
 }
 
 // Header returns the header of a response from the state at a revision.

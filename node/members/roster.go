@@ -32,6 +32,15 @@ func (r *Roster) hasRow(s consensus.Server) bool {
 	return ok && ServerID(row) == s.ID
 }
 
+// shouldVote reports whether a server is meant to be a voter: it is neither being removed nor a permanent learner.
+func (r *Roster) shouldVote(s consensus.Server) bool { return r.hasRow(s) && !r.staysLearner(s) }
+
+// votes reports whether a member is a voter in the latest Raft configuration.
+func (r *Roster) votes(row *kvv1.Member) bool {
+	isVoter := func(s consensus.Server) bool { return s.ID == ServerID(row) && s.Voter }
+	return slices.ContainsFunc(r.Consensus.Servers(), isVoter)
+}
+
 // leaving returns the server of a name whose removal has begun.
 func (r *Roster) leaving(name string) (consensus.Server, bool) {
 	for _, s := range r.Consensus.Servers() {
@@ -42,9 +51,10 @@ func (r *Roster) leaving(name string) (consensus.Server, bool) {
 	return consensus.Server{}, false
 }
 
-// stayingVoters returns the voters that are not being removed, except for one.
+// stayingVoters returns the voters that are not being removed or demoted, except for one.
 func (r *Roster) stayingVoters(except string) []consensus.Server {
-	return slices.DeleteFunc(r.Consensus.Servers(), func(s consensus.Server) bool { return !s.Voter || s.ID == except || !r.hasRow(s) })
+	goes := func(s consensus.Server) bool { return !s.Voter || s.ID == except || !r.shouldVote(s) }
+	return slices.DeleteFunc(r.Consensus.Servers(), goes)
 }
 
 // checkNotRemoved returns ErrRemoved if the removal of a former member is committed. Every member answers that, since
@@ -174,7 +184,7 @@ func (r *Roster) table(leads bool) []*kvv1.Member {
 		}
 		rows[i].RaftAddress = cmp.Or(r.Consensus.Address(s.ID), s.Address)
 		if s.ID == r.ID {
-			rows[i] = r.Self
+			rows[i] = r.Row()
 		}
 	}
 	return rows

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"kv/internal/pki"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
@@ -23,6 +25,13 @@ func serverOf(m *kvv1.Member) consensus.Server {
 func rowOf(s consensus.Server) *kvv1.Member {
 	name, incarnation, _ := strings.Cut(s.ID, "@")
 	return &kvv1.Member{Name: name, Incarnation: incarnation, RaftAddress: s.Address}
+}
+
+// marked returns a copy of a row with a mark.
+func marked(row *kvv1.Member, staysLearner bool) *kvv1.Member {
+	row = proto.CloneOf(row)
+	row.StaysLearner = staysLearner
+	return row
 }
 
 func hasServer(servers []consensus.Server, id string) bool {

@@ -33,6 +33,10 @@ var numbers = []number{
 	gauge("raft_has_leader", "1 if the member knows a leader, else 0.", func(s *node.Stats) int { return one(s.Status.GetHeader().GetLeader() != nil) }),
 	gauge("raft_term", "Raft's current term.", func(s *node.Stats) uint64 { return s.Status.GetHeader().GetTerm() }),
 	gauge("raft_voters", "Voters in the cluster.", func(s *node.Stats) int { return s.Voters }),
+	gauge("raft_learners", "Members without a vote.", func(s *node.Stats) int { return s.Learners }),
+	gauge("raft_is_learner", "1 if the member has no vote, else 0.", func(s *node.Stats) int {
+		return one(s.Status.GetRole() == kvv1.Role_ROLE_LEARNER)
+	}),
 	gauge("raft_commit_index", "Last log entry that is committed, as far as the member knows.", func(s *node.Stats) uint64 { return s.Status.GetCommitIndex() }),
 	gauge("raft_applied_index", "Last log entry that the member has applied.", func(s *node.Stats) uint64 { return s.Status.GetHeader().GetAppliedIndex() }),
 	{describe("raft_leader_changes_total", "Leaders that the member has seen."), prometheus.CounterValue, func(s *node.Stats) float64 { return float64(s.LeaderChanges) }},
@@ -71,6 +75,8 @@ var (
 	writes    = describe("write_duration_seconds", "Time from the proposal of a client's write to its result, on the leader.")
 )
 
+var reachableLearners = describe("raft_reachable_learners", "Learners that answer the leader. Only the leader has it.")
+
 var others = describe("other_cluster_silence_seconds",
 	"Time since the member heard a cluster that kv recover has split from its own; missing if none runs.",
 	"other_cluster_id")
@@ -81,7 +87,7 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 		to <- n.desc
 	}
 	for _, d := range []*prometheus.Desc{
-		info, reachable, expiry, diskFree, memory, backup, others, requests, failures, syncs, writes,
+		info, reachable, reachableLearners, expiry, diskFree, memory, backup, others, requests, failures, syncs, writes,
 	} {
 		to <- d
 	}
@@ -110,6 +116,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if leads(&s) {
 		send(reachable, prometheus.GaugeValue, float64(s.ReachableVoters))
+		send(reachableLearners, prometheus.GaugeValue, float64(s.ReachableLearners))
 	}
 	if !s.CertificateExpiry.IsZero() {
 		send(expiry, prometheus.GaugeValue, float64(s.CertificateExpiry.Unix()))

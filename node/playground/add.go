@@ -16,6 +16,11 @@ import (
 // The name is n1 to n9, or empty for the first free one; a wiped node may keep its name. It returns the
 // name, and whether the node is a voter. When ctx ends, the node stays and may become a voter later.
 func (c *Cluster) Add(ctx context.Context, name string) (added string, votes bool, err error) {
+	return c.AddAs(ctx, name, false)
+}
+
+// AddAs is Add. With learner, the node stays a learner, and isReady says that it has applied the log up to its joining.
+func (c *Cluster) AddAs(ctx context.Context, name string, learner bool) (added string, isReady bool, err error) {
 	addrs := c.memberAddresses()
 	if len(addrs) == 0 {
 		return "", false, fmt.Errorf("no node is running: start one first")
@@ -26,12 +31,12 @@ func (c *Cluster) Add(ctx context.Context, name string) (added string, votes boo
 	}
 	// A node that the leader has accepted cannot be interrupted while it stores that, so a slow disk is not awaited.
 	joined := make(chan error, 2)
-	go func() { joined <- c.join(ctx, s, n, addrs) }()
+	go func() { joined <- c.join(ctx, s, n, addrs, learner) }()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, func() { joined <- nil }) })()
 	if err := <-joined; err != nil {
 		return "", false, fmt.Errorf("add %s: %w", s.name, err)
 	}
-	return s.name, n.AwaitVoter(ctx) == nil, nil
+	return s.name, n.AwaitRole(ctx) == nil, nil
 }
 
 // openNew starts a node that has no cluster yet.
@@ -59,8 +64,8 @@ func (c *Cluster) openNew(name string) (*slot, *node.Node, error) {
 
 // join has a new node join the cluster, or else removes it. It succeeds once the node is a member, even if the log has
 // not reached it yet.
-func (c *Cluster) join(ctx context.Context, s *slot, n *node.Node, addrs []string) error {
-	err := n.Join(ctx, addrs)
+func (c *Cluster) join(ctx context.Context, s *slot, n *node.Node, addrs []string, learner bool) error {
+	err := n.JoinAs(ctx, addrs, learner)
 	if id, _ := n.Cluster(); id == "" && err != nil {
 		if c.lockStaffing() == nil { // after Close, the directory is not the playground's to change
 			defer c.staffing.Unlock()

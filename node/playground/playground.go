@@ -178,7 +178,7 @@ func (c *Cluster) names() (names, wiped []string, founder string, err error) {
 // allNames are the names that nodes may have.
 var allNames = []string{"n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"}
 
-// assemble joins the nodes that are not members yet, and waits until all are voters.
+// assemble joins the nodes that are not members yet, and waits until all but the permanent learners are voters.
 func (c *Cluster) assemble(ctx context.Context) error {
 	all := c.slots()
 	for _, s := range all {
@@ -197,7 +197,7 @@ func (c *Cluster) assemble(ctx context.Context) error {
 		var names []string
 		var voters [][]string // as each node sees them
 		for _, s := range all {
-			if n := s.alive(); n != nil {
+			if n := s.alive(); n != nil && !n.StaysLearner() {
 				names, voters = append(names, s.name), append(voters, n.Voters())
 			}
 		}

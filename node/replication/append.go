@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -37,11 +38,17 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	if len(args.Entries) > 0 && r.withholds(args.Term) {
 		return errWithheld
 	}
+	ctx := r.network.Context() // that of the whole call, so that its end ends each step
+	// After an error Raft would pause for longer and longer, and after an append without entries not at all.
+	for r.member.MayLoseVote(id) {
+		if !r.leads(args.Term) || !wait.Sleep(ctx, r.cfg.HeartbeatTimeout/200) {
+			return raft.ErrLeadershipLost
+		}
+	}
 	f.appendBegan(args.PrevLogEntry)
 	if r.cfg.Log != nil && r.member.Address(id) == "" { // Raft would send a member the entry that removes it
 		args.Entries = nil
 	}
-	ctx := r.network.Context() // that of the whole call, so that its end ends each step
 	if err := r.replicate(ctx, f, target, args, resp); err != nil {
 		r.awaitReturn(ctx, f, func() { // a follower that cannot answer may still receive
 			if link := f.lastLink(); link != nil {

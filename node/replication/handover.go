@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// errWithheld is the error of an append while Withhold holds entries back.
-var errWithheld = errors.New("entries are not sent while the leader hands over")
+// errWithheld is the error of an append while entries are held back.
+var errWithheld = errors.New("entries are held back")
 
 // Withhold sends no entries of the leader of a term until release is called. That includes all entries that the log
 // gets after Withhold has returned, because the senders look after they have read the log. Heartbeats go on.

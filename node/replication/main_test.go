@@ -31,6 +31,8 @@ func (fakeMember) DiskError() error                        { return nil }
 func (m fakeMember) Durable(upTo uint64) uint64            { return min(upTo, m.durable.Load()) }
 func (fakeMember) Applied() uint64                         { return 0 }
 func (fakeMember) Received(*raft.AppendEntriesRequest)     {}
+func (fakeMember) MayLoseVote(raft.ServerID) bool          { return false }
+func (fakeMember) Votes() bool                             { return true }
 func (fakeMember) Candidate(id string, _, _ uint64) string { return id }
 
 func (m fakeMember) Address(raft.ServerID) raft.ServerAddress {

@@ -200,7 +200,7 @@ func (p *pipeline) send(ctx context.Context, stream Stream, index, term uint64) 
 		case len(entries) == 0:
 			p.sleep(ctx)
 			continue
-		case p.r.withholds(p.to.term):
+		case p.r.withholds(p.to.term), p.r.member.MayLoseVote(p.to.id):
 			return errWithheld
 		}
 		if err := p.r.member.DiskError(); err != nil {

@@ -25,6 +25,10 @@ type Member interface {
 	Leader() (term uint64, leader raft.ServerID)
 	// Address returns the address of a member in the latest configuration; "" if it is none, or is being removed.
 	Address(raft.ServerID) raft.ServerAddress
+	// MayLoseVote reports whether the log may have an uncommitted entry that takes the vote from a member.
+	MayLoseVote(raft.ServerID) bool
+	// Votes reports whether this member is a voter in its latest configuration.
+	Votes() bool
 	// DiskError returns an error while the disk fails or hangs. No AppendEntries and no request for a vote is sent then.
 	DiskError() error
 	// Durable returns the last index, at most upTo, up to which the log is on disk.

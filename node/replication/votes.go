@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // RequestVote requests a vote.
@@ -180,6 +181,9 @@ func (r *Replicator) TimeoutNow(id raft.ServerID, target raft.ServerAddress, arg
 
 // HandleTimeoutNow has Raft start the election that the leader asks for.
 func (r *Replicator) HandleTimeoutNow(ctx context.Context, in *kvv1.TimeoutNowRequest) (*kvv1.TimeoutNowResponse, error) {
+	if !r.member.Votes() { // the request was delayed beyond a demotion, and Raft would campaign all the same
+		return nil, kverr.ErrNotVoter
+	}
 	req := &raft.TimeoutNowRequest{RPCHeader: callerFromProto(in.GetCaller())}
 	r.cfg.Observer.TimeoutNow(raft.ServerID(req.ID))
 	resp, err := deliver[raft.TimeoutNowResponse](ctx, r, req, nil, nil)
@@ -190,8 +194,11 @@ func (r *Replicator) HandleTimeoutNow(ctx context.Context, in *kvv1.TimeoutNowRe
 }
 
 // Campaign makes Raft start an election at once, as if the leader had asked for it. It returns when Raft has the request,
-// or with the error of ctx or Member.DiskError.
+// or with ErrNotVoter, or the error of ctx or Member.DiskError.
 func (r *Replicator) Campaign(ctx context.Context) error {
+	if !r.member.Votes() {
+		return kverr.ErrNotVoter
+	}
 	if err := r.member.DiskError(); err != nil {
 		return fmt.Errorf("start election: %w", err)
 	}

@@ -87,6 +87,7 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 	case *kvv1.StateHashRequest, *kvv1.SnapshotRequest:
 		return rule{class: normal, waits: true}, nil
 	case *kvv1.MembersRequest, *kvv1.AddMemberRequest, *kvv1.RemoveMemberRequest, *kvv1.TransferLeadershipRequest, // these ask the leader themselves
+		*kvv1.PromoteMemberRequest, *kvv1.DemoteMemberRequest,
 		*kvv1.InviteRequest, *kvv1.LogEntriesRequest, *kvv1.SettingsRequest, *kvv1.TraceRequest:
 		return rule{}, nil
 	default:

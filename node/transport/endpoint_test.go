@@ -77,6 +77,8 @@ func (m fakeMember) DiskError() error                      { return m.setup.disk
 func (fakeMember) Durable(upTo uint64) uint64              { return upTo }
 func (fakeMember) Applied() uint64                         { return 0 }
 func (fakeMember) Received(*raft.AppendEntriesRequest)     {}
+func (fakeMember) MayLoseVote(raft.ServerID) bool          { return false }
+func (fakeMember) Votes() bool                             { return true }
 func (fakeMember) Candidate(id string, _, _ uint64) string { return id }
 
 // Address takes every node for a member unless the test has a configuration, because only members get entries.

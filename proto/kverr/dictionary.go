@@ -148,7 +148,7 @@ var (
 	ErrAddressTaken = entry("ADDRESS_TAKEN", codes.AlreadyExists, NotDone,
 		"another member has this address")
 	ErrNotVoter = entry("NOT_VOTER", codes.FailedPrecondition, NotDone,
-		"the member is a learner and cannot lead yet")
+		"the member is a learner and cannot lead")
 	ErrNothingNew = entry("NOTHING_NEW", codes.FailedPrecondition, NotDone,
 		"nothing was applied since the newest snapshot")
 	// ErrUnsafeRemoval: the cluster would be left without a voter or without a quorum.

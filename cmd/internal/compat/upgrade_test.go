@@ -55,6 +55,7 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(n3, release, "")
 			u.ask(release, "transfer n3") // an old leader with new followers
 			u.awaitWrites()
+			u.expectNoLearner(n3)
 			u.restart(n3, current, "")
 
 			u.expectAdmission()
@@ -218,6 +219,21 @@ func (u *upgrade) expectAdmission() {
 	m := u.newJoiner("n4").behind(u.roundTrip)
 	m.start(u.release, "-join "+u.members[0].address)
 	u.members = append(u.members, m)
+	u.awaitVoters()
+}
+
+// expectNoLearner checks that a learner does not join under a leader of the release, which would make it a voter.
+func (u *upgrade) expectNoLearner(leader *member) {
+	u.t.Helper()
+	m := u.newJoiner("learner")
+	for what, r := range map[string]result{
+		"-learner": m.run(u.current, "node -learner -join "+leader.address),
+		"demote":   u.run(u.current, "demote n2 -y -addr "+leader.address),
+	} {
+		if r.code == 0 || !strings.Contains(r.err, "cluster version 5") {
+			u.t.Errorf("%s: %+v", what, r)
+		}
+	}
 	u.awaitVoters()
 }
 

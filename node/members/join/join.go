@@ -30,6 +30,8 @@ type Request struct {
 	Self *kvv1.Member
 	// OtherName is the name that the node may take if a member on another host has its own; "" for none.
 	OtherName string
+	// Learner: the node stays a learner.
+	Learner bool
 
 	// Keyring and Token are for a secured cluster. Keyring gets the CA and the admission; nil asks an open cluster.
 	Keyring *auth.Keyring
@@ -61,6 +63,16 @@ type Cluster struct {
 type Backup struct {
 	State *fsm.Machine
 	Time  time.Time
+}
+
+// CheckVersion returns ErrUpgrading if a node is to stay a learner, and the cluster version does not allow that. The
+// node must check this itself: a leader before kv 0.11.0 would ignore the wish, and make it a voter.
+func CheckVersion(learner bool, clusterVersion uint32) error {
+	if learner && clusterVersion < kvv1.Version5 {
+		return kverr.ErrUpgrading.Withf("a permanent learner needs cluster version %d, which the cluster does not have yet",
+			kvv1.Version5).WithAdvice("Upgrade all members. `kv health` says what keeps the version from rising.")
+	}
+	return nil
 }
 
 // Send tries the client addresses in turn until a leader has added the node.
@@ -166,6 +178,12 @@ func (r Request) findLeader(ctx context.Context, addr string) (leader *kvv1.Memb
 	if leader == nil {
 		return nil, nil, kverr.ErrNoLeader.Withf("the member at %s cannot reach a leader", addr)
 	}
+	if members.GetHeader().GetClusterId() == "" && r.Learner { // its version rises with the entry that names it
+		return nil, nil, kverr.ErrNoLeader.Withf("the cluster is still being created")
+	}
+	if err := CheckVersion(r.Learner, members.Version()); err != nil {
+		return nil, nil, err
+	}
 	isDoubtful := r.mayBeRemote(addr) && portcheck.OnLoopback(leader.GetRaftAddress())
 	if isDoubtful && !r.findsOpen(ctx, leader.GetRaftAddress(), members.GetHeader().GetClusterId()) {
 		return nil, nil, r.leaderOnLoopback(leader, status.GetSelf().GetName(), addr)
@@ -177,7 +195,8 @@ func (r Request) findLeader(ctx context.Context, addr string) (leader *kvv1.Memb
 func (r Request) askLeader(ctx context.Context, leader *kvv1.Member, addr string) (*kvv1.JoinResponse, error) {
 	dialer := &dial.Dialer{TCP: r.TCP}
 	options := append(dialer.Options(), r.DialOptions...)
-	resp, err := transport.Join(ctx, leader.GetRaftAddress(), &kvv1.JoinRequest{Member: r.Self}, options...)
+	req := &kvv1.JoinRequest{Member: r.Self, Learner: r.Learner}
+	resp, err := transport.Join(ctx, leader.GetRaftAddress(), req, options...)
 	switch e := kverr.FromStatus(err); {
 	case err == nil:
 		return resp, nil
@@ -235,6 +254,12 @@ func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
 		return Cluster{}, err
 	}
 	defer conn.Close()
+	req.Learner = r.Learner
+	if r.Learner {
+		if err := checkVersionAt(ctx, conn, req); err != nil {
+			return Cluster{}, conn.Explain(err)
+		}
+	}
 	// DialOptions may have a dialer with its own way to the leader, which findsSecured cannot use.
 	req.CheckLoopback = r.mayBeRemote(addr) && len(r.DialOptions) == 0
 	resp, err := kvv1.NewAuthClient(conn).Enroll(ctx, req)
@@ -267,4 +292,13 @@ func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
 		return Cluster{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
 	}
 	return Cluster{ID: resp.GetHeader().GetClusterId(), Name: resp.GetClusterName(), Members: resp.GetMembers()}, nil
+}
+
+// checkVersionAt is CheckVersion for a learner that has only its token, and so may not ask for the members.
+func checkVersionAt(ctx context.Context, conn grpc.ClientConnInterface, req *kvv1.EnrollRequest) error {
+	resp, err := kvv1.NewAuthClient(conn).Enroll(ctx, &kvv1.EnrollRequest{Secret: req.GetSecret(), Csr: req.GetCsr()})
+	if err != nil && !kverr.FromStatus(err).Is(kverr.ErrInvalid) { // that is the answer of a leader before kv 0.11.0
+		return err
+	}
+	return CheckVersion(true, resp.GetClusterVersion())
 }

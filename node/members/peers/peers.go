@@ -37,8 +37,18 @@ type Peers struct {
 	// List is the result of Sorted; empty for a node without -peers.
 	List            []string
 	Self            *kvv1.Member
+	Learner         bool // the node joins as a permanent learner
 	ElectionTimeout time.Duration
 	Logger          *slog.Logger
+}
+
+// CheckNewcomer returns an error if a node without a cluster must not start with its list. `kv init` makes all peers
+// voters, and the new cluster would wait for the learner's vote.
+func (p *Peers) CheckNewcomer() error {
+	if own := canonical(p.Self.GetKvAddress()); p.Learner && slices.Contains(p.List, own) {
+		return kverr.ErrInvalid.Withf("a learner is not one of its peers: take its address %s out of -peers", own)
+	}
+	return nil
 }
 
 // Sorted returns addresses HOST:PORT in a form that is the same for all nodes that list the same peers.

@@ -103,7 +103,10 @@ func (s *Seeker) ask(ctx context.Context, member answer) (join.Cluster, error) {
 	defer s.setAsking(member.GetClusterId(), false)
 	ctx, cancel := context.WithTimeout(ctx, 4*s.patience()) // the leader asks this node twice, and may remove a member
 	defer cancel()
-	req := &kvv1.AdmitRequest{Member: s.Self, ExternalCa: s.keyring != nil && s.keyring.External()}
+	if err := join.CheckVersion(s.Learner, member.GetClusterVersion()); err != nil {
+		return join.Cluster{}, err
+	}
+	req := &kvv1.AdmitRequest{Member: s.Self, ExternalCa: s.keyring != nil && s.keyring.External(), Learner: s.Learner}
 	var resp *kvv1.AdmitResponse
 	err := s.call(member.address, func(conn grpc.ClientConnInterface) (err error) {
 		resp, err = kvv1.NewPeersClient(conn).Admit(ctx, req)

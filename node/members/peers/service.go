@@ -58,6 +58,7 @@ func (s *Service) Describe(ctx context.Context, req *kvv1.DescribeRequest) (*kvv
 	}
 	resp.ClusterId, resp.ClusterName = s.Node.Cluster()
 	if m, err := s.Member(); err == nil {
+		resp.ClusterVersion = m.Manager.Machine.Version()
 		resp.Complete = m.Opening.Founders() == nil
 		resp.Unopened = req.GetCheckReady() && m.Opening.unopened(ctx)
 	}
@@ -77,7 +78,8 @@ func (s *Service) Admit(ctx context.Context, req *kvv1.AdmitRequest) (*kvv1.Admi
 		if m.Auth != nil && s.Secret == nil {
 			return kverr.ErrInvalid.Withf("the leader %q runs without -secret: restart it with the secret", s.Self.GetName())
 		}
-		joined, err = m.Manager.Replace(ctx, row, func() error { return s.confirm(ctx, row) })
+		joined, err = m.Manager.Replace(ctx, &kvv1.JoinRequest{Member: row, Learner: req.GetLearner()},
+			func() error { return s.confirm(ctx, row) })
 		return err
 	}
 	var admission, leaderAdmissions []byte

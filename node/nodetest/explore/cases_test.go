@@ -78,6 +78,31 @@ var cases = []struct {
 		r.remove("n2")
 		<-interrupted
 	}},
+	{"LeaderIsLostWithTheEntryOfADemotion", 4, anyMode[:1], func(r *run) {
+		interrupted := r.when("(voters n1 n3 n4", func() {
+			defer r.starve("n3", "n4")()
+			time.Sleep(100 * time.Millisecond)
+			r.lose("n1")
+		})
+		r.demote("n2")
+		<-interrupted
+	}},
+	{"NextLeaderIsLostWithTheEntryOfADemotion", 3, anyMode[:1], func(r *run) { // n1 is elected again with that entry
+		interrupted := r.when("(voters n1 n3", func() {
+			defer r.starve("n3")()
+			allowAll := r.onlyCandidate("n1")
+			time.Sleep(100 * time.Millisecond)
+			r.halt(sigkill, "n1")()
+			r.await(patience, func() bool { return r.leader() == "n1" })
+			time.Sleep(500 * time.Millisecond)
+			r.lose("n1")
+			allowAll()
+		})
+		r.demote("n2")
+		<-interrupted
+		r.expect(r.await(patience, func() bool { return r.leader() != "" }), noWrite, "n2 and n3 are a majority")
+		r.repeat(func() bool { return r.promote("n2") }) // without n1, its demotion cannot be completed
+	}},
 	{"RemovalBesideHungDisk", 3, anyMode[:1], func(r *run) { r.removeBeside(conditions["hung"](r, "n3")) }},
 	{"RemovalBesideStarvedVoter", 3, anyMode[1:], func(r *run) { r.removeBeside(r.starve("n3")) }},
 	{"TransfersToStarvedVoter", 3, anyMode[:1], func(r *run) { // a transfer that blocks in the library stops all writes

@@ -35,6 +35,7 @@ const (
 	erased          violation = "the last copy of a committed write is gone, or its member does not say that it has it"
 	stopsByItself   violation = "a node stops although it was not removed and its disk works"
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
+	learnerVotes    violation = "a permanent learner is a voter, although nobody has promoted it"
 	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
 	twoClusters     violation = "a member is recovered while another one runs"
 	twoServe        violation = "two clusters serve"
@@ -139,6 +140,9 @@ func (r *run) checkState(name string) {
 		r.noteLeader(name, term)
 		r.note(fact{kind: twoLeaders, cluster: cluster, term: term}, name)
 	}
+	if slices.Contains(n.Voters(), name) && r.is(name, func(m *machine) bool { return m.neverVotes }) {
+		r.expect(r.hasPast(), learnerVotes, "%s votes", name)
+	}
 	hash, applied := n.Hash()
 	if applied > 0 {
 		r.note(fact{kind: statesDiffer, cluster: cluster, index: applied}, hash)
@@ -150,7 +154,7 @@ func (r *run) checkState(name string) {
 	}
 }
 
-// checkRemoved is called when the removal of a member has succeeded. Its operator may now switch the machine off.
+// checkRemoved is called when the removal or the demotion of a member has succeeded. Its operator may now switch the machine off.
 func (r *run) checkRemoved(name string) {
 	leader := r.node(r.leader())
 	isGone := leader == nil || !slices.Contains(leader.Voters(), name)
@@ -197,8 +201,8 @@ func (r *run) difference() string {
 		case i < 0 && r.excused(name):
 		case i < 0:
 			return name + " runs, but is not a member"
-		case !members[i].GetVoter():
-			return name + " stays a learner"
+		case members[i].GetVoter() == members[i].GetMember().GetStaysLearner():
+			return name + " lacks the role that the member table gives it"
 		case members[i].GetMember().GetKvAddress() != n.KVAddress() || members[i].GetMember().GetRaftAddress() != n.RaftAddress():
 			return name + " is listed with another address"
 		default:
@@ -222,7 +226,7 @@ func (r *run) excused(name string) bool {
 	})
 }
 
-// settles reports whether all machines that may run become voters with the leader's state.
+// settles reports whether all machines that may run become members in their roles, with the leader's state.
 func (r *run) settles(within time.Duration) bool {
 	return r.await(within, func() bool { return r.difference() == "" })
 }

@@ -37,6 +37,9 @@ type machine struct {
 	founds bool // it starts with -bootstrap
 	seeks  bool // it starts with -join and the addresses of all others: it is new, or it has moved
 
+	learner    bool // it starts with -learner
+	neverVotes bool // it is a permanent learner, and no operator has asked for its promotion
+
 	formerIPs  []netip.Addr   // from which it has moved
 	maxVersion uint32         // its -max-cluster-version
 	holds      int            // how many faults and procedures keep it down
@@ -204,7 +207,7 @@ func (r *run) config(m *machine, p *process) node.Config {
 	cfg := node.Config{
 		Name: m.name, DataDir: m.dir, Host: m.ip.String(), Advertise: r.host(m),
 		Bootstrap: m.founds, Secure: m.founds && r.secured(), TLS: m.tls, Token: m.token, MaxClusterVersion: m.maxVersion,
-		Peers: r.peers, SecretFile: r.secret,
+		Peers: r.peers, SecretFile: r.secret, Learner: m.learner,
 		SegmentBytes: 64 << 10, HistoryRevisions: r.history,
 		Network:      link{r.network.Host(m.ip), r, p},
 		WrapListener: p.Listener,

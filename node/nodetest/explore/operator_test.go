@@ -131,7 +131,10 @@ func (r *run) grow() bool {
 }
 
 // add has a new node join, and waits until it votes. It replaces a machine of that name that is lost.
-func (r *run) add(name string) bool {
+func (r *run) add(name string) bool { return r.addAs(name, false) }
+
+// addAs is add. With learner, it waits until the node is a permanent learner instead.
+func (r *run) addAs(name string, learner bool) bool {
 	if missing := !r.is(name, func(m *machine) bool { return !m.lost }); missing && r.peers != nil {
 		r.newMachine(name)
 	} else if missing {
@@ -140,11 +143,14 @@ func (r *run) add(name string) bool {
 			return false
 		}
 		r.newMachine(name)
-		r.with(name, func(m *machine) { m.seeks, m.token = true, token.GetToken() })
+		r.with(name, func(m *machine) { m.seeks, m.token, m.learner, m.neverVotes = true, token.GetToken(), learner, learner })
 	}
 	return r.await(attemptTime, func() bool {
 		r.retell(name)
 		leader, n := r.node(r.leader()), r.node(name)
+		if learner {
+			return n != nil && n.StaysLearner()
+		}
 		return leader != nil && n != nil && slices.Contains(leader.Voters(), name) && slices.Contains(n.Voters(), name)
 	})
 }
@@ -171,6 +177,23 @@ func (r *run) remove(name string) bool {
 		r.checkRemoved(name)
 	}
 	return err == nil || errors.Is(err, kverr.ErrMemberNotFound)
+}
+
+// promote gives a learner a vote.
+func (r *run) promote(name string) bool {
+	r.with(name, func(m *machine) { m.neverVotes = false })
+	req, resp := &kvv1.PromoteMemberRequest{Name: name}, new(kvv1.PromoteMemberResponse)
+	return r.command("promote "+name, kvv1.Cluster_PromoteMember_FullMethodName, req, resp) == nil
+}
+
+// demote makes a member a permanent learner.
+func (r *run) demote(name string) bool {
+	req, resp := &kvv1.DemoteMemberRequest{Name: name}, new(kvv1.DemoteMemberResponse)
+	err := r.command("demote "+name, kvv1.Cluster_DemoteMember_FullMethodName, req, resp)
+	if err == nil {
+		r.checkRemoved(name)
+	}
+	return err == nil
 }
 
 // transfer makes a member the leader.

@@ -50,6 +50,34 @@ var procedures = map[string]procedure{
 		r.snapshot(r.names()...)
 		return func() bool { return r.add(r.newcomer()) }
 	}},
+	"join-learner": {minVoters: 1, adds: true, begin: func(r *run) func() bool {
+		return func() bool { return r.addAs(r.newcomer(), true) }
+	}},
+	"promote": {minVoters: 1, adds: true, begin: func(r *run) func() bool {
+		added := untilDone(func() bool { return r.addAs(r.newcomer(), true) })
+		added()
+		return func() bool { return added() && r.promote(r.newcomer()) }
+	}},
+	"demote": {minVoters: 2, begin: func(r *run) func() bool {
+		return func() bool { return r.demote("n2") }
+	}},
+	"demote-leader": {minVoters: 2, begin: func(r *run) func() bool {
+		return func() bool { return r.demote("n1") }
+	}},
+	"learner-returns-empty": {minVoters: 3, peers: true, begin: func(r *run) func() bool {
+		demoted := untilDone(func() bool { return r.demote("n2") })
+		demoted()
+		wipe := sync.OnceFunc(func() { r.wipe("n2") })
+		return func() bool {
+			if !demoted() {
+				return false
+			}
+			wipe()
+			hasMark := func() bool { n := r.node("n2"); return n != nil && n.StaysLearner() }
+			mayLoseMark := faults[r.fault].destroys // a new or a recovered cluster has no learners
+			return r.settles(attemptTime) && (mayLoseMark || r.await(attemptTime, hasMark))
+		}
+	}},
 	"remove": {minVoters: 2, begin: func(r *run) func() bool {
 		return func() bool { return r.remove("n2") }
 	}},

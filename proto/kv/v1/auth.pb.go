@@ -637,13 +637,16 @@ type EnrollRequest struct {
 	// As in LoginRequest.
 	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
 	Csr    []byte `protobuf:"bytes,2,opt,name=csr,proto3" json:"csr,omitempty"`
-	// Its incarnation is the fingerprint of the key.
+	// Its incarnation is the fingerprint of the key. Without a member, the leader only answers with cluster_version, and
+	// changes nothing. A leader before kv 0.11.0 answers INVALID then.
 	Member *Member `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	// The node has a certificate from an external CA.
 	ExternalCa bool `protobuf:"varint,4,opt,name=external_ca,json=externalCa,proto3" json:"external_ca,omitempty"`
 	// If the leader's Raft address is on loopback, the leader only answers with loopback_leader, and changes nothing. The
 	// node asks again without this field once it has found the leader at that address. From kv 0.8.0.
 	CheckLoopback bool `protobuf:"varint,5,opt,name=check_loopback,json=checkLoopback,proto3" json:"check_loopback,omitempty"`
+	// As in JoinRequest.
+	Learner       bool `protobuf:"varint,6,opt,name=learner,proto3" json:"learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -713,6 +716,13 @@ func (x *EnrollRequest) GetCheckLoopback() bool {
 	return false
 }
 
+func (x *EnrollRequest) GetLearner() bool {
+	if x != nil {
+		return x.Learner
+	}
+	return false
+}
+
 type EnrollResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Header      *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -726,6 +736,8 @@ type EnrollResponse struct {
 	LeaderAdmissions []byte `protobuf:"bytes,6,opt,name=leader_admissions,json=leaderAdmissions,proto3" json:"leader_admissions,omitempty"`
 	// Set if the node was not added because of check_loopback. From kv 0.8.0.
 	LoopbackLeader *Member `protobuf:"bytes,7,opt,name=loopback_leader,json=loopbackLeader,proto3" json:"loopback_leader,omitempty"`
+	// Set if the request has no member.
+	ClusterVersion uint32 `protobuf:"varint,8,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -807,6 +819,13 @@ func (x *EnrollResponse) GetLoopbackLeader() *Member {
 		return x.LoopbackLeader
 	}
 	return nil
+}
+
+func (x *EnrollResponse) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
 }
 
 type RenewRequest struct {
@@ -935,14 +954,15 @@ const file_kv_v1_auth_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12 \n" +
 	"\vcertificate\x18\x02 \x01(\fR\vcertificate\x12\x0e\n" +
 	"\x02ca\x18\x03 \x01(\fR\x02ca\x12\x1c\n" +
-	"\taddresses\x18\x04 \x03(\tR\taddresses\"\xa8\x01\n" +
+	"\taddresses\x18\x04 \x03(\tR\taddresses\"\xc2\x01\n" +
 	"\rEnrollRequest\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x12\x10\n" +
 	"\x03csr\x18\x02 \x01(\fR\x03csr\x12%\n" +
 	"\x06member\x18\x03 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\vexternal_ca\x18\x04 \x01(\bR\n" +
 	"externalCa\x12%\n" +
-	"\x0echeck_loopback\x18\x05 \x01(\bR\rcheckLoopback\"\x96\x02\n" +
+	"\x0echeck_loopback\x18\x05 \x01(\bR\rcheckLoopback\x12\x18\n" +
+	"\alearner\x18\x06 \x01(\bR\alearner\"\xbf\x02\n" +
 	"\x0eEnrollResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12'\n" +
@@ -950,7 +970,8 @@ const file_kv_v1_auth_proto_rawDesc = "" +
 	"\x02ca\x18\x04 \x01(\fR\x02ca\x12\x1c\n" +
 	"\tadmission\x18\x05 \x01(\fR\tadmission\x12+\n" +
 	"\x11leader_admissions\x18\x06 \x01(\fR\x10leaderAdmissions\x126\n" +
-	"\x0floopback_leader\x18\a \x01(\v2\r.kv.v1.MemberR\x0eloopbackLeader\"\x0e\n" +
+	"\x0floopback_leader\x18\a \x01(\v2\r.kv.v1.MemberR\x0eloopbackLeader\x12'\n" +
+	"\x0fcluster_version\x18\b \x01(\rR\x0eclusterVersion\"\x0e\n" +
 	"\fRenewRequest\"X\n" +
 	"\rRenewResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12 \n" +

@@ -77,7 +77,7 @@ func (x LogEntry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LogEntry_Kind.Descriptor instead.
 func (LogEntry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type TraceStep_Kind int32
@@ -156,7 +156,7 @@ func (x TraceStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TraceStep_Kind.Descriptor instead.
 func (TraceStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{33, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{37, 0}
 }
 
 type StatusRequest struct {
@@ -1619,7 +1619,9 @@ func (x *MembersResponse) GetConfiguration() []string {
 type AddMemberRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Client address HOST:PORT of a node without a cluster.
-	Address       string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Address string `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// As in JoinRequest.
+	Learner       bool `protobuf:"varint,2,opt,name=learner,proto3" json:"learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1659,6 +1661,13 @@ func (x *AddMemberRequest) GetAddress() string {
 		return x.Address
 	}
 	return ""
+}
+
+func (x *AddMemberRequest) GetLearner() bool {
+	if x != nil {
+		return x.Learner
+	}
+	return false
 }
 
 type AddMemberResponse struct {
@@ -1809,6 +1818,198 @@ func (x *RemoveMemberResponse) GetMember() *Member {
 	return nil
 }
 
+type PromoteMemberRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PromoteMemberRequest) Reset() {
+	*x = PromoteMemberRequest{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PromoteMemberRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PromoteMemberRequest) ProtoMessage() {}
+
+func (x *PromoteMemberRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PromoteMemberRequest.ProtoReflect.Descriptor instead.
+func (*PromoteMemberRequest) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *PromoteMemberRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type PromoteMemberResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Member        *Member                `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PromoteMemberResponse) Reset() {
+	*x = PromoteMemberResponse{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PromoteMemberResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PromoteMemberResponse) ProtoMessage() {}
+
+func (x *PromoteMemberResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PromoteMemberResponse.ProtoReflect.Descriptor instead.
+func (*PromoteMemberResponse) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *PromoteMemberResponse) GetHeader() *Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *PromoteMemberResponse) GetMember() *Member {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
+type DemoteMemberRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DemoteMemberRequest) Reset() {
+	*x = DemoteMemberRequest{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DemoteMemberRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DemoteMemberRequest) ProtoMessage() {}
+
+func (x *DemoteMemberRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DemoteMemberRequest.ProtoReflect.Descriptor instead.
+func (*DemoteMemberRequest) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *DemoteMemberRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type DemoteMemberResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Header        *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Member        *Member                `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DemoteMemberResponse) Reset() {
+	*x = DemoteMemberResponse{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DemoteMemberResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DemoteMemberResponse) ProtoMessage() {}
+
+func (x *DemoteMemberResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DemoteMemberResponse.ProtoReflect.Descriptor instead.
+func (*DemoteMemberResponse) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *DemoteMemberResponse) GetHeader() *Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *DemoteMemberResponse) GetMember() *Member {
+	if x != nil {
+		return x.Member
+	}
+	return nil
+}
+
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty for the most up-to-date voter.
@@ -1819,7 +2020,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1831,7 +2032,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1844,7 +2045,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TransferLeadershipRequest) GetName() string {
@@ -1864,7 +2065,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1876,7 +2077,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1889,7 +2090,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TransferLeadershipResponse) GetHeader() *Header {
@@ -1911,14 +2112,16 @@ type InviteRequest struct {
 	ClusterId   string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	ClusterName string                 `protobuf:"bytes,2,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
 	// Client addresses of members.
-	Addresses     []string `protobuf:"bytes,3,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	Addresses []string `protobuf:"bytes,3,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// As in JoinRequest.
+	Learner       bool `protobuf:"varint,4,opt,name=learner,proto3" json:"learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1930,7 +2133,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1943,7 +2146,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *InviteRequest) GetClusterId() string {
@@ -1967,6 +2170,13 @@ func (x *InviteRequest) GetAddresses() []string {
 	return nil
 }
 
+func (x *InviteRequest) GetLearner() bool {
+	if x != nil {
+		return x.Learner
+	}
+	return false
+}
+
 type InviteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
@@ -1976,7 +2186,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2198,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2211,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *InviteResponse) GetMember() *Member {
@@ -2022,7 +2232,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2034,7 +2244,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2047,7 +2257,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -2071,7 +2281,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2293,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,7 +2306,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StateHashResponse) GetHeader() *Header {
@@ -2130,7 +2340,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2352,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2365,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SnapshotRequest) GetKeepEntries() uint64 {
@@ -2182,7 +2392,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2404,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2417,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SnapshotResponse) GetHeader() *Header {
@@ -2267,7 +2477,7 @@ type LogEntriesRequest struct {
 
 func (x *LogEntriesRequest) Reset() {
 	*x = LogEntriesRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2279,7 +2489,7 @@ func (x *LogEntriesRequest) String() string {
 func (*LogEntriesRequest) ProtoMessage() {}
 
 func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2292,7 +2502,7 @@ func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesRequest.ProtoReflect.Descriptor instead.
 func (*LogEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LogEntriesRequest) GetFrom() uint64 {
@@ -2347,7 +2557,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2569,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2582,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -2453,7 +2663,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2465,7 +2675,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2478,7 +2688,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Progress) GetMember() string {
@@ -2521,7 +2731,7 @@ type LogEntriesResponse struct {
 
 func (x *LogEntriesResponse) Reset() {
 	*x = LogEntriesResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2533,7 +2743,7 @@ func (x *LogEntriesResponse) String() string {
 func (*LogEntriesResponse) ProtoMessage() {}
 
 func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2546,7 +2756,7 @@ func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesResponse.ProtoReflect.Descriptor instead.
 func (*LogEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LogEntriesResponse) GetHeader() *Header {
@@ -2620,7 +2830,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[30]
+	mi := &file_kv_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2842,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[30]
+	mi := &file_kv_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2855,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 // Setting is a setting of a member.
@@ -2663,7 +2873,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[31]
+	mi := &file_kv_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2675,7 +2885,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[31]
+	mi := &file_kv_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2688,7 +2898,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Setting) GetName() string {
@@ -2723,7 +2933,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[32]
+	mi := &file_kv_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2735,7 +2945,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[32]
+	mi := &file_kv_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2748,7 +2958,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SettingsResponse) GetHeader() *Header {
@@ -2790,7 +3000,7 @@ type TraceStep struct {
 
 func (x *TraceStep) Reset() {
 	*x = TraceStep{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[33]
+	mi := &file_kv_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +3012,7 @@ func (x *TraceStep) String() string {
 func (*TraceStep) ProtoMessage() {}
 
 func (x *TraceStep) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[33]
+	mi := &file_kv_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +3025,7 @@ func (x *TraceStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceStep.ProtoReflect.Descriptor instead.
 func (*TraceStep) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *TraceStep) GetKind() TraceStep_Kind {
@@ -2877,7 +3087,7 @@ type TraceRequest struct {
 
 func (x *TraceRequest) Reset() {
 	*x = TraceRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[34]
+	mi := &file_kv_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2889,7 +3099,7 @@ func (x *TraceRequest) String() string {
 func (*TraceRequest) ProtoMessage() {}
 
 func (x *TraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[34]
+	mi := &file_kv_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2902,7 +3112,7 @@ func (x *TraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRequest.ProtoReflect.Descriptor instead.
 func (*TraceRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TraceRequest) GetBeginMs() uint64 {
@@ -2926,7 +3136,7 @@ type TraceResponse struct {
 
 func (x *TraceResponse) Reset() {
 	*x = TraceResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[35]
+	mi := &file_kv_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2938,7 +3148,7 @@ func (x *TraceResponse) String() string {
 func (*TraceResponse) ProtoMessage() {}
 
 func (x *TraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[35]
+	mi := &file_kv_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2951,7 +3161,7 @@ func (x *TraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceResponse.ProtoReflect.Descriptor instead.
 func (*TraceResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TraceResponse) GetHeader() *Header {
@@ -2997,7 +3207,7 @@ type LogEntry_Put struct {
 
 func (x *LogEntry_Put) Reset() {
 	*x = LogEntry_Put{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[36]
+	mi := &file_kv_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3009,7 +3219,7 @@ func (x *LogEntry_Put) String() string {
 func (*LogEntry_Put) ProtoMessage() {}
 
 func (x *LogEntry_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[36]
+	mi := &file_kv_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3022,7 +3232,7 @@ func (x *LogEntry_Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry_Put.ProtoReflect.Descriptor instead.
 func (*LogEntry_Put) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31, 0}
 }
 
 func (x *LogEntry_Put) GetKey() string {
@@ -3198,9 +3408,10 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0fcluster_version\x18\x05 \x01(\rR\x0eclusterVersion\x12$\n" +
 	"\x0elast_log_index\x18\x06 \x01(\x04R\flastLogIndex\x12\"\n" +
 	"\rlast_log_term\x18\a \x01(\x04R\vlastLogTerm\x12$\n" +
-	"\rconfiguration\x18\b \x03(\tR\rconfiguration\",\n" +
+	"\rconfiguration\x18\b \x03(\tR\rconfiguration\"F\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
-	"\aaddress\x18\x01 \x01(\tR\aaddress\"a\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x18\n" +
+	"\alearner\x18\x02 \x01(\bR\alearner\"a\n" +
 	"\x11AddMemberResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12%\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberR\x06member\")\n" +
@@ -3208,17 +3419,28 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"d\n" +
 	"\x14RemoveMemberResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12%\n" +
+	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberR\x06member\"*\n" +
+	"\x14PromoteMemberRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"e\n" +
+	"\x15PromoteMemberResponse\x12%\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12%\n" +
+	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberR\x06member\")\n" +
+	"\x13DemoteMemberRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"d\n" +
+	"\x14DemoteMemberResponse\x12%\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12%\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberR\x06member\"/\n" +
 	"\x19TransferLeadershipRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"j\n" +
 	"\x1aTransferLeadershipResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12%\n" +
-	"\x06leader\x18\x02 \x01(\v2\r.kv.v1.LeaderR\x06leader\"o\n" +
+	"\x06leader\x18\x02 \x01(\v2\r.kv.v1.LeaderR\x06leader\"\x89\x01\n" +
 	"\rInviteRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12\x1c\n" +
-	"\taddresses\x18\x03 \x03(\tR\taddresses\"7\n" +
+	"\taddresses\x18\x03 \x03(\tR\taddresses\x12\x18\n" +
+	"\alearner\x18\x04 \x01(\bR\alearner\"7\n" +
 	"\x0eInviteResponse\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\"(\n" +
 	"\x10StateHashRequest\x12\x14\n" +
@@ -3321,12 +3543,14 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12&\n" +
 	"\x05steps\x18\x02 \x03(\v2\x10.kv.v1.TraceStepR\x05steps\x12\x18\n" +
 	"\adropped\x18\x03 \x01(\x04R\adropped\x12\x17\n" +
-	"\awall_ns\x18\x04 \x01(\x03R\x06wallNs2\xff\x05\n" +
+	"\awall_ns\x18\x04 \x01(\x03R\x06wallNs2\x94\a\n" +
 	"\aCluster\x125\n" +
 	"\x06Status\x12\x14.kv.v1.StatusRequest\x1a\x15.kv.v1.StatusResponse\x128\n" +
 	"\aMembers\x12\x15.kv.v1.MembersRequest\x1a\x16.kv.v1.MembersResponse\x12>\n" +
 	"\tAddMember\x12\x17.kv.v1.AddMemberRequest\x1a\x18.kv.v1.AddMemberResponse\x12G\n" +
-	"\fRemoveMember\x12\x1a.kv.v1.RemoveMemberRequest\x1a\x1b.kv.v1.RemoveMemberResponse\x12Y\n" +
+	"\fRemoveMember\x12\x1a.kv.v1.RemoveMemberRequest\x1a\x1b.kv.v1.RemoveMemberResponse\x12J\n" +
+	"\rPromoteMember\x12\x1b.kv.v1.PromoteMemberRequest\x1a\x1c.kv.v1.PromoteMemberResponse\x12G\n" +
+	"\fDemoteMember\x12\x1a.kv.v1.DemoteMemberRequest\x1a\x1b.kv.v1.DemoteMemberResponse\x12Y\n" +
 	"\x12TransferLeadership\x12 .kv.v1.TransferLeadershipRequest\x1a!.kv.v1.TransferLeadershipResponse\x125\n" +
 	"\x06Invite\x12\x14.kv.v1.InviteRequest\x1a\x15.kv.v1.InviteResponse\x12>\n" +
 	"\tStateHash\x12\x17.kv.v1.StateHashRequest\x1a\x18.kv.v1.StateHashResponse\x12;\n" +
@@ -3350,7 +3574,7 @@ func file_kv_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_kv_v1_cluster_proto_goTypes = []any{
 	(LogEntry_Kind)(0),                 // 0: kv.v1.LogEntry.Kind
 	(TraceStep_Kind)(0),                // 1: kv.v1.TraceStep.Kind
@@ -3372,38 +3596,42 @@ var file_kv_v1_cluster_proto_goTypes = []any{
 	(*AddMemberResponse)(nil),          // 17: kv.v1.AddMemberResponse
 	(*RemoveMemberRequest)(nil),        // 18: kv.v1.RemoveMemberRequest
 	(*RemoveMemberResponse)(nil),       // 19: kv.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 20: kv.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 21: kv.v1.TransferLeadershipResponse
-	(*InviteRequest)(nil),              // 22: kv.v1.InviteRequest
-	(*InviteResponse)(nil),             // 23: kv.v1.InviteResponse
-	(*StateHashRequest)(nil),           // 24: kv.v1.StateHashRequest
-	(*StateHashResponse)(nil),          // 25: kv.v1.StateHashResponse
-	(*SnapshotRequest)(nil),            // 26: kv.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),           // 27: kv.v1.SnapshotResponse
-	(*LogEntriesRequest)(nil),          // 28: kv.v1.LogEntriesRequest
-	(*LogEntry)(nil),                   // 29: kv.v1.LogEntry
-	(*Progress)(nil),                   // 30: kv.v1.Progress
-	(*LogEntriesResponse)(nil),         // 31: kv.v1.LogEntriesResponse
-	(*SettingsRequest)(nil),            // 32: kv.v1.SettingsRequest
-	(*Setting)(nil),                    // 33: kv.v1.Setting
-	(*SettingsResponse)(nil),           // 34: kv.v1.SettingsResponse
-	(*TraceStep)(nil),                  // 35: kv.v1.TraceStep
-	(*TraceRequest)(nil),               // 36: kv.v1.TraceRequest
-	(*TraceResponse)(nil),              // 37: kv.v1.TraceResponse
-	(*LogEntry_Put)(nil),               // 38: kv.v1.LogEntry.Put
-	(*Header)(nil),                     // 39: kv.v1.Header
-	(*Member)(nil),                     // 40: kv.v1.Member
-	(Role)(0),                          // 41: kv.v1.Role
-	(*Freshness)(nil),                  // 42: kv.v1.Freshness
-	(*Leader)(nil),                     // 43: kv.v1.Leader
-	(*EventsRequest)(nil),              // 44: kv.v1.EventsRequest
-	(*EventsResponse)(nil),             // 45: kv.v1.EventsResponse
+	(*PromoteMemberRequest)(nil),       // 20: kv.v1.PromoteMemberRequest
+	(*PromoteMemberResponse)(nil),      // 21: kv.v1.PromoteMemberResponse
+	(*DemoteMemberRequest)(nil),        // 22: kv.v1.DemoteMemberRequest
+	(*DemoteMemberResponse)(nil),       // 23: kv.v1.DemoteMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 24: kv.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 25: kv.v1.TransferLeadershipResponse
+	(*InviteRequest)(nil),              // 26: kv.v1.InviteRequest
+	(*InviteResponse)(nil),             // 27: kv.v1.InviteResponse
+	(*StateHashRequest)(nil),           // 28: kv.v1.StateHashRequest
+	(*StateHashResponse)(nil),          // 29: kv.v1.StateHashResponse
+	(*SnapshotRequest)(nil),            // 30: kv.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),           // 31: kv.v1.SnapshotResponse
+	(*LogEntriesRequest)(nil),          // 32: kv.v1.LogEntriesRequest
+	(*LogEntry)(nil),                   // 33: kv.v1.LogEntry
+	(*Progress)(nil),                   // 34: kv.v1.Progress
+	(*LogEntriesResponse)(nil),         // 35: kv.v1.LogEntriesResponse
+	(*SettingsRequest)(nil),            // 36: kv.v1.SettingsRequest
+	(*Setting)(nil),                    // 37: kv.v1.Setting
+	(*SettingsResponse)(nil),           // 38: kv.v1.SettingsResponse
+	(*TraceStep)(nil),                  // 39: kv.v1.TraceStep
+	(*TraceRequest)(nil),               // 40: kv.v1.TraceRequest
+	(*TraceResponse)(nil),              // 41: kv.v1.TraceResponse
+	(*LogEntry_Put)(nil),               // 42: kv.v1.LogEntry.Put
+	(*Header)(nil),                     // 43: kv.v1.Header
+	(*Member)(nil),                     // 44: kv.v1.Member
+	(Role)(0),                          // 45: kv.v1.Role
+	(*Freshness)(nil),                  // 46: kv.v1.Freshness
+	(*Leader)(nil),                     // 47: kv.v1.Leader
+	(*EventsRequest)(nil),              // 48: kv.v1.EventsRequest
+	(*EventsResponse)(nil),             // 49: kv.v1.EventsResponse
 }
 var file_kv_v1_cluster_proto_depIdxs = []int32{
-	39, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
-	40, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
-	41, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
-	42, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
+	43, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
+	44, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
+	45, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
+	46, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
 	12, // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
 	11, // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
 	10, // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
@@ -3412,62 +3640,70 @@ var file_kv_v1_cluster_proto_depIdxs = []int32{
 	5,  // 9: kv.v1.StatusResponse.links:type_name -> kv.v1.LinkCheck
 	4,  // 10: kv.v1.StatusResponse.other_clusters:type_name -> kv.v1.OtherCluster
 	7,  // 11: kv.v1.PeerCheck.outsiders:type_name -> kv.v1.Outsider
-	30, // 12: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
+	34, // 12: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
 	9,  // 13: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
-	40, // 14: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
-	41, // 15: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
-	39, // 16: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
+	44, // 14: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
+	45, // 15: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
+	43, // 16: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
 	14, // 17: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
-	39, // 18: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
-	40, // 19: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
-	39, // 20: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
-	40, // 21: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
-	39, // 22: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
-	43, // 23: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
-	40, // 24: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
-	39, // 25: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
-	39, // 26: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
-	0,  // 27: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
-	38, // 28: kv.v1.LogEntry.put:type_name -> kv.v1.LogEntry.Put
-	39, // 29: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
-	41, // 30: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
-	29, // 31: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
-	30, // 32: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
-	39, // 33: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
-	40, // 34: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
-	33, // 35: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
-	1,  // 36: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
-	39, // 37: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
-	35, // 38: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
-	2,  // 39: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
-	13, // 40: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
-	16, // 41: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
-	18, // 42: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
-	20, // 43: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
-	22, // 44: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
-	24, // 45: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
-	26, // 46: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
-	44, // 47: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
-	28, // 48: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
-	36, // 49: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
-	32, // 50: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
-	3,  // 51: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
-	15, // 52: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
-	17, // 53: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
-	19, // 54: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
-	21, // 55: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
-	23, // 56: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
-	25, // 57: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
-	27, // 58: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
-	45, // 59: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
-	31, // 60: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
-	37, // 61: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
-	34, // 62: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
-	51, // [51:63] is the sub-list for method output_type
-	39, // [39:51] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	43, // 18: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
+	44, // 19: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
+	43, // 20: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
+	44, // 21: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
+	43, // 22: kv.v1.PromoteMemberResponse.header:type_name -> kv.v1.Header
+	44, // 23: kv.v1.PromoteMemberResponse.member:type_name -> kv.v1.Member
+	43, // 24: kv.v1.DemoteMemberResponse.header:type_name -> kv.v1.Header
+	44, // 25: kv.v1.DemoteMemberResponse.member:type_name -> kv.v1.Member
+	43, // 26: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
+	47, // 27: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
+	44, // 28: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
+	43, // 29: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
+	43, // 30: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
+	0,  // 31: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
+	42, // 32: kv.v1.LogEntry.put:type_name -> kv.v1.LogEntry.Put
+	43, // 33: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
+	45, // 34: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
+	33, // 35: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
+	34, // 36: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
+	43, // 37: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
+	44, // 38: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
+	37, // 39: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
+	1,  // 40: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
+	43, // 41: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
+	39, // 42: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
+	2,  // 43: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
+	13, // 44: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
+	16, // 45: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
+	18, // 46: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
+	20, // 47: kv.v1.Cluster.PromoteMember:input_type -> kv.v1.PromoteMemberRequest
+	22, // 48: kv.v1.Cluster.DemoteMember:input_type -> kv.v1.DemoteMemberRequest
+	24, // 49: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
+	26, // 50: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
+	28, // 51: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
+	30, // 52: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
+	48, // 53: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
+	32, // 54: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
+	40, // 55: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
+	36, // 56: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
+	3,  // 57: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
+	15, // 58: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
+	17, // 59: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
+	19, // 60: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
+	21, // 61: kv.v1.Cluster.PromoteMember:output_type -> kv.v1.PromoteMemberResponse
+	23, // 62: kv.v1.Cluster.DemoteMember:output_type -> kv.v1.DemoteMemberResponse
+	25, // 63: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
+	27, // 64: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
+	29, // 65: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
+	31, // 66: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
+	49, // 67: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
+	35, // 68: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
+	41, // 69: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
+	38, // 70: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
+	57, // [57:71] is the sub-list for method output_type
+	43, // [43:57] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_cluster_proto_init() }
@@ -3486,7 +3722,7 @@ func file_kv_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_cluster_proto_rawDesc), len(file_kv_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,8 @@ const (
 	Cluster_Members_FullMethodName            = "/kv.v1.Cluster/Members"
 	Cluster_AddMember_FullMethodName          = "/kv.v1.Cluster/AddMember"
 	Cluster_RemoveMember_FullMethodName       = "/kv.v1.Cluster/RemoveMember"
+	Cluster_PromoteMember_FullMethodName      = "/kv.v1.Cluster/PromoteMember"
+	Cluster_DemoteMember_FullMethodName       = "/kv.v1.Cluster/DemoteMember"
 	Cluster_TransferLeadership_FullMethodName = "/kv.v1.Cluster/TransferLeadership"
 	Cluster_Invite_FullMethodName             = "/kv.v1.Cluster/Invite"
 	Cluster_StateHash_FullMethodName          = "/kv.v1.Cluster/StateHash"
@@ -52,6 +54,11 @@ type ClusterClient interface {
 	AddMember(ctx context.Context, in *AddMemberRequest, opts ...grpc.CallOption) (*AddMemberResponse, error)
 	// RemoveMember removes a member, which then stops for good.
 	RemoveMember(ctx context.Context, in *RemoveMemberRequest, opts ...grpc.CallOption) (*RemoveMemberResponse, error)
+	// PromoteMember waits until a learner has caught up, and gives it a vote. It succeeds for a voter, too. From cluster
+	// version 5.
+	PromoteMember(ctx context.Context, in *PromoteMemberRequest, opts ...grpc.CallOption) (*PromoteMemberResponse, error)
+	// DemoteMember makes a member a permanent learner. It succeeds for such a learner, too. From cluster version 5.
+	DemoteMember(ctx context.Context, in *DemoteMemberRequest, opts ...grpc.CallOption) (*DemoteMemberResponse, error)
 	// TransferLeadership makes a voter the leader: the one with the given name, or else the most up-to-date
 	// one.
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
@@ -115,6 +122,26 @@ func (c *clusterClient) RemoveMember(ctx context.Context, in *RemoveMemberReques
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RemoveMemberResponse)
 	err := c.cc.Invoke(ctx, Cluster_RemoveMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) PromoteMember(ctx context.Context, in *PromoteMemberRequest, opts ...grpc.CallOption) (*PromoteMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PromoteMemberResponse)
+	err := c.cc.Invoke(ctx, Cluster_PromoteMember_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterClient) DemoteMember(ctx context.Context, in *DemoteMemberRequest, opts ...grpc.CallOption) (*DemoteMemberResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DemoteMemberResponse)
+	err := c.cc.Invoke(ctx, Cluster_DemoteMember_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -227,6 +254,11 @@ type ClusterServer interface {
 	AddMember(context.Context, *AddMemberRequest) (*AddMemberResponse, error)
 	// RemoveMember removes a member, which then stops for good.
 	RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error)
+	// PromoteMember waits until a learner has caught up, and gives it a vote. It succeeds for a voter, too. From cluster
+	// version 5.
+	PromoteMember(context.Context, *PromoteMemberRequest) (*PromoteMemberResponse, error)
+	// DemoteMember makes a member a permanent learner. It succeeds for such a learner, too. From cluster version 5.
+	DemoteMember(context.Context, *DemoteMemberRequest) (*DemoteMemberResponse, error)
 	// TransferLeadership makes a voter the leader: the one with the given name, or else the most up-to-date
 	// one.
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
@@ -266,6 +298,12 @@ func (UnimplementedClusterServer) AddMember(context.Context, *AddMemberRequest) 
 }
 func (UnimplementedClusterServer) RemoveMember(context.Context, *RemoveMemberRequest) (*RemoveMemberResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveMember not implemented")
+}
+func (UnimplementedClusterServer) PromoteMember(context.Context, *PromoteMemberRequest) (*PromoteMemberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PromoteMember not implemented")
+}
+func (UnimplementedClusterServer) DemoteMember(context.Context, *DemoteMemberRequest) (*DemoteMemberResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DemoteMember not implemented")
 }
 func (UnimplementedClusterServer) TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method TransferLeadership not implemented")
@@ -379,6 +417,42 @@ func _Cluster_RemoveMember_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServer).RemoveMember(ctx, req.(*RemoveMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_PromoteMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PromoteMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).PromoteMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_PromoteMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).PromoteMember(ctx, req.(*PromoteMemberRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Cluster_DemoteMember_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DemoteMemberRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).DemoteMember(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_DemoteMember_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).DemoteMember(ctx, req.(*DemoteMemberRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -542,6 +616,14 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveMember",
 			Handler:    _Cluster_RemoveMember_Handler,
+		},
+		{
+			MethodName: "PromoteMember",
+			Handler:    _Cluster_PromoteMember_Handler,
+		},
+		{
+			MethodName: "DemoteMember",
+			Handler:    _Cluster_DemoteMember_Handler,
 		},
 		{
 			MethodName: "TransferLeadership",

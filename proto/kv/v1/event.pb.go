@@ -145,6 +145,8 @@ const (
 	Event_KIND_COMMITTED_LOST Event_Kind = 28
 	// Peer has stopped for good, because its committed log differs from that of another node.
 	Event_KIND_DIVERGED Event_Kind = 29
+	// The leader took the vote from peer, which stays a learner.
+	Event_KIND_MEMBER_DEMOTED Event_Kind = 30
 )
 
 // Enum value maps for Event_Kind.
@@ -180,6 +182,7 @@ var (
 		27: "KIND_TWO_LEADERS",
 		28: "KIND_COMMITTED_LOST",
 		29: "KIND_DIVERGED",
+		30: "KIND_MEMBER_DEMOTED",
 	}
 	Event_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":        0,
@@ -212,6 +215,7 @@ var (
 		"KIND_TWO_LEADERS":        27,
 		"KIND_COMMITTED_LOST":     28,
 		"KIND_DIVERGED":           29,
+		"KIND_MEMBER_DEMOTED":     30,
 	}
 )
 
@@ -1126,7 +1130,7 @@ var File_kv_v1_event_proto protoreflect.FileDescriptor
 
 const file_kv_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xce\x10\n" +
+	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xe7\x10\n" +
 	"\x05Event\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x17\n" +
 	"\awall_ns\x18\x02 \x01(\x03R\x06wallNs\x12!\n" +
@@ -1154,7 +1158,7 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\aversion\x18\x14 \x01(\tR\aversion\x12(\n" +
 	"\afailure\x18\x15 \x01(\v2\x0e.kv.v1.FailureR\afailure\x12+\n" +
 	"\x06action\x18\x16 \x01(\x0e2\x13.kv.v1.Event.ActionR\x06action\x12\"\n" +
-	"\x05fault\x18\x17 \x01(\v2\f.kv.v1.FaultR\x05fault\"\xad\x05\n" +
+	"\x05fault\x18\x17 \x01(\v2\f.kv.v1.FaultR\x05fault\"\xc6\x05\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_STARTED\x10\x01\x12\x10\n" +
@@ -1186,7 +1190,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x10KIND_FAULT_ENDED\x10\x1a\x12\x14\n" +
 	"\x10KIND_TWO_LEADERS\x10\x1b\x12\x17\n" +
 	"\x13KIND_COMMITTED_LOST\x10\x1c\x12\x11\n" +
-	"\rKIND_DIVERGED\x10\x1d\"\x87\x05\n" +
+	"\rKIND_DIVERGED\x10\x1d\x12\x17\n" +
+	"\x13KIND_MEMBER_DEMOTED\x10\x1e\"\x87\x05\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCAUSE_SHUT_DOWN\x10\x01\x12\x10\n" +

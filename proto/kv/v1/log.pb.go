@@ -525,8 +525,10 @@ func (x *SetQuotaCommand) GetBytes() uint64 {
 
 // SetMemberCommand adds or changes a row of the member table.
 type SetMemberCommand struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Member        *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Member *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	// The incarnation of a member with the same name, whose row is removed in the same step. From cluster version 5.
+	Replaces      string `protobuf:"bytes,2,opt,name=replaces,proto3" json:"replaces,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -566,6 +568,13 @@ func (x *SetMemberCommand) GetMember() *Member {
 		return x.Member
 	}
 	return nil
+}
+
+func (x *SetMemberCommand) GetReplaces() string {
+	if x != nil {
+		return x.Replaces
+	}
+	return ""
 }
 
 type RemoveMemberCommand struct {
@@ -905,7 +914,10 @@ type Member struct {
 	// HOST:PORT where clients reach it.
 	KvAddress string `protobuf:"bytes,4,opt,name=kv_address,json=kvAddress,proto3" json:"kv_address,omitempty"`
 	// Version of the kv program when it joined or last came back.
-	Version       string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	Version string `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
+	// The member is a permanent learner, or is being demoted to one. Only the leader sets this; it is ignored in the row
+	// that a node sends. From cluster version 5.
+	StaysLearner  bool `protobuf:"varint,6,opt,name=stays_learner,json=staysLearner,proto3" json:"stays_learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -973,6 +985,13 @@ func (x *Member) GetVersion() string {
 		return x.Version
 	}
 	return ""
+}
+
+func (x *Member) GetStaysLearner() bool {
+	if x != nil {
+		return x.StaysLearner
+	}
+	return false
 }
 
 // User is one row of the replicated user table.
@@ -1452,9 +1471,10 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\tby_member\x18\x18 \x01(\bR\bbyMemberB\x04\n" +
 	"\x02op\"'\n" +
 	"\x0fSetQuotaCommand\x12\x14\n" +
-	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"9\n" +
+	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"U\n" +
 	"\x10SetMemberCommand\x12%\n" +
-	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\"K\n" +
+	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1a\n" +
+	"\breplaces\x18\x02 \x01(\tR\breplaces\"K\n" +
 	"\x13RemoveMemberCommand\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\"o\n" +
@@ -1472,14 +1492,15 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\x0fLeaseCheckpoint\x12\x14\n" +
 	"\x05grant\x18\x01 \x01(\x04R\x05grant\x12!\n" +
 	"\fremaining_ms\x18\x02 \x01(\x04R\vremainingMs\"\x13\n" +
-	"\x11TermMarkerCommand\"\x9a\x01\n" +
+	"\x11TermMarkerCommand\"\xbf\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12!\n" +
 	"\fraft_address\x18\x03 \x01(\tR\vraftAddress\x12\x1d\n" +
 	"\n" +
 	"kv_address\x18\x04 \x01(\tR\tkvAddress\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\tR\aversion\"\x7f\n" +
+	"\aversion\x18\x05 \x01(\tR\aversion\x12#\n" +
+	"\rstays_learner\x18\x06 \x01(\bR\fstaysLearner\"\x7f\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x06R\x02id\x12%\n" +

@@ -157,9 +157,11 @@ type DescribeResponse struct {
 	NotReady string `protobuf:"bytes,8,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
 	// The member runs, and neither it nor a member that it reaches knows that the cluster is complete. So the cluster
 	// has served no client. Only with check_ready.
-	Unopened      bool `protobuf:"varint,9,opt,name=unopened,proto3" json:"unopened,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unopened bool `protobuf:"varint,9,opt,name=unopened,proto3" json:"unopened,omitempty"`
+	// The cluster version that the member has applied; 0 before kv 0.11.0.
+	ClusterVersion uint32 `protobuf:"varint,10,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DescribeResponse) Reset() {
@@ -255,11 +257,20 @@ func (x *DescribeResponse) GetUnopened() bool {
 	return false
 }
 
+func (x *DescribeResponse) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
+}
+
 type AdmitRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Member *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	// The node has a certificate from an external CA.
-	ExternalCa    bool `protobuf:"varint,2,opt,name=external_ca,json=externalCa,proto3" json:"external_ca,omitempty"`
+	ExternalCa bool `protobuf:"varint,2,opt,name=external_ca,json=externalCa,proto3" json:"external_ca,omitempty"`
+	// As in JoinRequest. A node that replaces a member gets the role of that member instead.
+	Learner       bool `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -304,6 +315,13 @@ func (x *AdmitRequest) GetMember() *Member {
 func (x *AdmitRequest) GetExternalCa() bool {
 	if x != nil {
 		return x.ExternalCa
+	}
+	return false
+}
+
+func (x *AdmitRequest) GetLearner() bool {
+	if x != nil {
+		return x.Learner
 	}
 	return false
 }
@@ -528,7 +546,7 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\x97\x02\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xc0\x02\n" +
 	"\x10DescribeResponse\x12!\n" +
 	"\x04self\x18\x01 \x01(\v2\r.kv.v1.MemberR\x04self\x12\x1d\n" +
 	"\n" +
@@ -539,11 +557,14 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\bquiet_ms\x18\x06 \x01(\x04R\aquietMs\x12\x1a\n" +
 	"\bcomplete\x18\a \x01(\bR\bcomplete\x12\x1b\n" +
 	"\tnot_ready\x18\b \x01(\tR\bnotReady\x12\x1a\n" +
-	"\bunopened\x18\t \x01(\bR\bunopened\"V\n" +
+	"\bunopened\x18\t \x01(\bR\bunopened\x12'\n" +
+	"\x0fcluster_version\x18\n" +
+	" \x01(\rR\x0eclusterVersion\"p\n" +
 	"\fAdmitRequest\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\vexternal_ca\x18\x02 \x01(\bR\n" +
-	"externalCa\"\xfd\x01\n" +
+	"externalCa\x12\x18\n" +
+	"\alearner\x18\x03 \x01(\bR\alearner\"\xfd\x01\n" +
 	"\rAdmitResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +

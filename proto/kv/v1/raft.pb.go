@@ -1344,7 +1344,9 @@ type JoinRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Member *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	// The cluster that the caller belongs to; empty for a new node.
-	ClusterId     string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The new member stays a learner. A leader before kv 0.11.0 ignores this, so the sender checks the cluster version.
+	Learner       bool `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1391,6 +1393,13 @@ func (x *JoinRequest) GetClusterId() string {
 		return x.ClusterId
 	}
 	return ""
+}
+
+func (x *JoinRequest) GetLearner() bool {
+	if x != nil {
+		return x.Learner
+	}
+	return false
 }
 
 type JoinResponse struct {
@@ -1801,8 +1810,10 @@ type LineageMember struct {
 	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
 	Voter   bool   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
 	// For a former member, the index and the Entry.appended_at of the first configuration without it.
-	RemovedIndex  uint64 `protobuf:"varint,4,opt,name=removed_index,json=removedIndex,proto3" json:"removed_index,omitempty"`
-	RemovedAt     int64  `protobuf:"varint,5,opt,name=removed_at,json=removedAt,proto3" json:"removed_at,omitempty"`
+	RemovedIndex uint64 `protobuf:"varint,4,opt,name=removed_index,json=removedIndex,proto3" json:"removed_index,omitempty"`
+	RemovedAt    int64  `protobuf:"varint,5,opt,name=removed_at,json=removedAt,proto3" json:"removed_at,omitempty"`
+	// How often it has lost its vote and stayed a member.
+	Demotions     uint32 `protobuf:"varint,6,opt,name=demotions,proto3" json:"demotions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1868,6 +1879,13 @@ func (x *LineageMember) GetRemovedIndex() uint64 {
 func (x *LineageMember) GetRemovedAt() int64 {
 	if x != nil {
 		return x.RemovedAt
+	}
+	return 0
+}
+
+func (x *LineageMember) GetDemotions() uint32 {
+	if x != nil {
+		return x.Demotions
 	}
 	return 0
 }
@@ -2217,11 +2235,12 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x10ReadIndexRequest\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\")\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"S\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"m\n" +
 	"\vJoinRequest\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x02 \x01(\tR\tclusterId\"\x84\x01\n" +
+	"cluster_id\x18\x02 \x01(\tR\tclusterId\x12\x18\n" +
+	"\alearner\x18\x03 \x01(\bR\alearner\"\x84\x01\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -2249,14 +2268,15 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"firstIndex\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x19\n" +
-	"\bbegan_at\x18\x04 \x01(\x03R\abeganAt\"\x93\x01\n" +
+	"\bbegan_at\x18\x04 \x01(\x03R\abeganAt\"\xb1\x01\n" +
 	"\rLineageMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05voter\x18\x03 \x01(\bR\x05voter\x12#\n" +
 	"\rremoved_index\x18\x04 \x01(\x04R\fremovedIndex\x12\x1d\n" +
 	"\n" +
-	"removed_at\x18\x05 \x01(\x03R\tremovedAt\"~\n" +
+	"removed_at\x18\x05 \x01(\x03R\tremovedAt\x12\x1c\n" +
+	"\tdemotions\x18\x06 \x01(\rR\tdemotions\"~\n" +
 	"\vPredecessor\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1a\n" +

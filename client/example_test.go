@@ -456,6 +456,22 @@ func ExampleClient_AddMember() {
 	}
 }
 
+// A permanent learner has all data, but no vote until it is promoted.
+func ExampleClient_AddLearner() {
+	c, ctx, done := exampleClient()
+	defer done()
+	m, err := c.AddLearner(ctx, "localhost:8081")
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.PromoteMember(ctx, m.Name); err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.DemoteMember(ctx, m.Name); err != nil {
+		log.Fatal(err)
+	}
+}
+
 // The nested transaction deletes the jobs if all of them are done.
 func ExampleOpTxn() {
 	c, ctx, done := exampleClient()

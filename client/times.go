@@ -6,7 +6,6 @@ import (
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/kverr"
 )
 
 // RevisionAt returns the revision that the store had at a time. Errors: ErrCompacted for a time before the recorded
@@ -23,14 +22,8 @@ func (c *Client) RevisionAgo(ctx context.Context, d time.Duration) (uint64, erro
 }
 
 func (c *Client) revisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (uint64, error) {
-	// A leader of an older release lacks the method, and would be taken for another program.
-	members, err := c.Members(ctx)
-	if err != nil {
+	if err := c.needVersion(ctx, kvv1.Version5); err != nil {
 		return 0, err
-	}
-	if members.FromLeader && members.ClusterVersion < kvv1.Version5 {
-		return 0, kverr.ErrUpgrading.Withf("times are recorded from cluster version %d, but the cluster has version %d: %s",
-			kvv1.Version5, members.ClusterVersion, members.Upgrade)
 	}
 	resp, err := invoke[kvv1.RevisionAtResponse](ctx, c, route.Options{}, kvv1.KV_RevisionAt_FullMethodName, req)
 	return resp.GetRevision(), err

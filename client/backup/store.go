@@ -101,8 +101,8 @@ const (
 )
 
 // awaitLoaded returns the status of a member once its state is worth saving. After a start, a member has only its
-// newest snapshot, or nothing, until a leader tells it which entries of its log are committed; a learner is still
-// receiving the keys. The file of such a member would look complete, and its restore would delete keys.
+// newest snapshot, or nothing, until a leader tells it which entries of its log are committed; a member that
+// joins is still receiving the keys. The file of such a member would look complete, and its restore would delete keys.
 func awaitLoaded(ctx context.Context, c fullStore, member string) (client.Status, error) {
 	s, err := c.Status(ctx, member)
 	member, wanted := cmp.Or(member, s.Member), s.LastLogIndex
@@ -116,7 +116,7 @@ func awaitLoaded(ctx context.Context, c fullStore, member string) (client.Status
 			needed = min(needed, s.CommitIndex)
 		}
 		switch {
-		case applied > 0 && applied >= needed && s.Role != client.RoleLearner:
+		case applied > 0 && applied >= needed && !s.IsJoining():
 			return s, nil
 		case leaderless && applied >= s.CommitIndex:
 			return s, fmt.Errorf("%s has no leader and has not loaded its keys since it started, so the file would lack keys; start more members, "+

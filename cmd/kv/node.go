@@ -79,7 +79,7 @@ func (s streams) node() *command.Command {
 		Example: "kv node -join localhost:8080",
 		MoreExamples: []string{
 			"kv node -bootstrap -secure -cluster shop -node-id n1 -data-dir data/n1",
-			"kv node -host 10.0.0.2 -join 10.0.0.1:8080 -token kvm1.… -join-timeout 5m",
+			"kv node -host 10.0.0.2 -join 10.0.0.1:8080 -token kvm1.… -join-timeout 5m -learner",
 			"kv node -peers db1,db2,db3 -secret kv.secret -node-id db1 -host 0.0.0.0 -advertise db1",
 			"kv node -kv-port 8081 -raft-port 9091 -metrics-addr :8181 -pprof-addr :6060 -log-format json -log-level warn",
 			"kv node -host 0.0.0.0 -advertise db1:8080 -advertise-raft db1:9090 -extra-hosts kv.example.com",
@@ -112,6 +112,7 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 		c.Peers = append(c.Peers, target.Split(list)...)
 		return nil
 	})
+	f.BoolVar(&c.Learner, "learner", false, "join as a learner that stays one: it has all data, but no vote")
 	securityFlags(f, c)
 	f.StringVar(&c.ClusterName, "cluster", "", "`NAME` of the cluster that -bootstrap or kv init creates (default kv)")
 	command.Value(f, &c.MaxClusterVersion, "max-cluster-version", "keep the cluster at version `N` or below, so that members can go back to an older release", clusterVersion)
@@ -189,6 +190,9 @@ func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 	if n.cfg.Bootstrap && n.join != "" {
 		both := command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
 		return kverr.Advise(both, n.advisor.BothWays())
+	}
+	if n.cfg.Bootstrap && n.cfg.Learner {
+		return command.Misuse("-bootstrap creates a cluster, which needs a voter; a learner needs -join or -peers")
 	}
 	if n.typedAs() != "" && n.advises() {
 		return n.advisor.PlaygroundInTheWay()
@@ -313,6 +317,7 @@ func (n *nodeFlags) serve(ctx context.Context, opened, entered func()) error {
 	defer cancel()
 	go n.warnOfOtherCluster(ctx, member)
 	go n.accompany(ctx, member)
+	go n.warnOfVote(ctx, member)
 	entered()
 	select {
 	case <-ctx.Done():
@@ -451,7 +456,7 @@ func (n *nodeFlags) lacksAdvertise(member *node.Node) bool {
 	return (byDefault && target.IsLoopback(member.KVAddress())) || net.ParseIP(advertised).IsUnspecified()
 }
 
-// awaitPeers announces a node with -peers once it votes.
+// awaitPeers announces a node with -peers once it has joined.
 func (n *nodeFlags) awaitPeers(ctx context.Context, member *node.Node) {
 	secret := ""
 	if n.cfg.SecretFile != "" {
@@ -464,7 +469,7 @@ func (n *nodeFlags) awaitPeers(ctx context.Context, member *node.Node) {
 		fmt.Fprintf(n.out, text, member.Name(), words.ShellWord(member.KVAddress()), secret)
 	}
 	go func() {
-		if member.AwaitVoter(ctx) == nil {
+		if member.AwaitRole(ctx) == nil {
 			n.announce(member)
 		}
 	}()
@@ -476,8 +481,8 @@ func (n *nodeFlags) stop(member *node.Node) {
 	member.Stop(ctx)
 }
 
-// joinCluster joins and waits for a vote, so that the next node can be started, or another one
-// stopped, at once.
+// joinCluster joins and waits for a vote, unless the node stays a learner. So the next node can be started, or
+// another one stopped, at once.
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	defer n.tellIfSlow(member.Name() + " is waiting to join the cluster at " + n.join)()
 	if err := member.Join(ctx, target.Addresses(n.join)); err != nil && ctx.Err() == nil {
@@ -485,7 +490,7 @@ func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	}
 	promoting, cancel := context.WithTimeout(ctx, n.cfg.JoinTimeout)
 	defer cancel()
-	if err := member.AwaitVoter(promoting); err != nil && ctx.Err() == nil {
+	if err := member.AwaitRole(promoting); err != nil && ctx.Err() == nil {
 		n.cfg.Logger.Warn("joined as a learner, not yet a voter", "error", err)
 	}
 	return nil

@@ -6,12 +6,14 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"syscall"
 
 	"kv/cmd/kv/internal/console"
 	"kv/cmd/kv/internal/startadvice"
 	"kv/internal/safefile"
+	"kv/internal/wait"
 	"kv/node"
 	"kv/node/storage"
 	"kv/proto/kverr"
@@ -120,6 +122,20 @@ func (n *nodeFlags) adviseRunning(member *node.Node) {
 func (n *nodeFlags) warnOfPlayground(member *node.Node) {
 	if n.forPerson {
 		n.note(slog.LevelWarn, n.advisor.NearPlayground(member.Cluster()))
+	}
+}
+
+// warnOfVote says so if a node with -learner votes all the same, because the cluster's record counts.
+func (n *nodeFlags) warnOfVote(ctx context.Context, member *node.Node) {
+	for n.cfg.Learner && wait.Sleep(ctx, addedInterval) {
+		if member.Ready(ctx) != nil { // before that, the node may not have its whole log
+			continue
+		}
+		if slices.Contains(member.Voters(), member.Name()) && !member.StaysLearner() {
+			n.cfg.Logger.Warn("-learner has no effect, because the cluster has "+member.Name()+" as a voter",
+				"advice", "To take its vote, run `kv demote "+member.Name()+"`.")
+		}
+		return
 	}
 }
 

@@ -68,6 +68,9 @@ func (n *nodeFlags) greetMember(member *node.Node) {
 	case n.advisor.WasMember():
 		state = "has restarted in " + cluster
 	}
+	if member.StaysLearner() {
+		state += " as a learner"
+	}
 	greeting := []console.Paragraph{n.introduce(member, state)}
 	if n.login != nil {
 		greeting = append(greeting, console.Paragraph{Text: n.login.short()})
@@ -87,7 +90,7 @@ func (n *nodeFlags) introduce(member *node.Node, state string) console.Paragraph
 func (n *nodeFlags) waysToGrow(member *node.Node) (ways []console.Paragraph) {
 	voters := len(member.Voters())
 	mayLackMajority := n.advisor.WasMember() && voters != 1
-	if len(n.cfg.Peers) > 0 || voters >= enoughVoters || mayLackMajority {
+	if len(n.cfg.Peers) > 0 || voters >= enoughVoters || mayLackMajority || member.StaysLearner() {
 		return nil
 	}
 	if n.lacksAdvertise(member) { // a warning has named the next step

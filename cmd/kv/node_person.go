@@ -75,7 +75,7 @@ func (n *nodeFlags) accompany(ctx context.Context, member *node.Node) {
 const addedInterval = 100 * time.Millisecond
 
 func (n *nodeFlags) greetOnceAdded(ctx context.Context, member *node.Node) {
-	for member.AwaitVoter(ctx) != nil { // it fails at once while the node has no cluster
+	for member.AwaitRole(ctx) != nil { // it fails at once while the node has no cluster
 		if !wait.Sleep(ctx, addedInterval) {
 			return
 		}

@@ -23,7 +23,7 @@ func (s streams) recover() *command.Command {
 		Name: "recover", Help: "Create a new cluster from the last member.",
 		More: "For a cluster that has lost the majority of its voters for good. Stop the node first. The new cluster\n" +
 			"has this member only, with every entry of its log. Start it with `kv node` and the same directory. Then\n" +
-			"start the others with -join and new data directories. If several voters are left, recover\n" +
+			"start the others with -join and new data directories. If several members are left, recover\n" +
 			"the one with the newest last entry: -dry-run shows it.\n" +
 			"If the directory has lost a part, such as its log, the new cluster gets what is left.",
 		Example:      "kv recover -data-dir ./data/node1",
@@ -44,7 +44,7 @@ func (s streams) recover() *command.Command {
 				defer r.Close()
 				found := survivor{
 					r.Name, r.ClusterName, r.ClusterID, r.LastTerm, r.LastIndex, r.LastTime, r.Keys, r.Revision,
-					r.Voters, r.Removed, r.Diverged, nil,
+					r.Voters, r.Removed, r.Diverged, r.Learner, nil,
 				}
 				if r.Lost != nil {
 					found.loss = &loss{r.Lost.Error()}
@@ -90,6 +90,7 @@ type survivor struct {
 	Voters    []string  `json:"voters"`
 	Removed   bool      `json:"removed,omitempty"`
 	Diverged  bool      `json:"diverged,omitempty"`
+	Learner   bool      `json:"learner,omitempty"`
 	*loss     `head:"-"`
 }
 
@@ -129,6 +130,9 @@ func (s survivor) Text() string {
 	lost := s.otherVoters()
 	text := fmt.Sprintf("%s has %s at revision %d of cluster %s.\nIts last log entry has term %d and index %d%s.\n",
 		s.Member, words.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
+	if s.Learner {
+		text += s.Member + " is a learner, for which no write has waited. If a voter is left, compare its last entry first.\n"
+	}
 	switch {
 	case s.Removed:
 		text += s.Member + " is marked as removed. If its cluster still exists, that cluster has newer data.\n" +

@@ -141,6 +141,7 @@ func (s *Servers) store(address string, st *state, list *pb.MemberListResponse) 
 		if m.GetID() == st.member {
 			one.Version = st.status.GetVersion()
 		}
+		one.StaysLearner = m.GetIsLearner() // etcd promotes no learner by itself
 		st.members = append(st.members, member{one, m.GetID(), m.GetIsLearner()})
 	}
 	for _, other := range s.states {

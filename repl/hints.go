@@ -72,7 +72,7 @@ var clusterHints = map[string]string{
 	"member list":              "write `members`",
 	"member add":               "start the node with `kv node -join HOST:PORT`, or write `join ADDRESS`",
 	"member remove NAME":       "write `remove NAME`",
-	"member promote":           "a learner gets its vote by itself once it has caught up; see `members`",
+	"member promote":           "write `promote MEMBER`",
 	"endpoint health":          "write `health`",
 	"endpoint status":          "write `status -all`",
 	"endpoint hashkv":          "write `diff`",

@@ -8,6 +8,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/client"
+	"kv/internal/words"
 	"kv/repl/advice"
 	"kv/repl/condition"
 	"kv/repl/print"
@@ -68,7 +69,7 @@ func roleText(s client.Status) string {
 		return color.YellowString("starting")
 	case s.Role == client.RoleLeader:
 		return color.GreenString(string(s.Role))
-	case s.Role == client.RoleFollower:
+	case s.Role == client.RoleFollower, s.Role == client.RoleLearner && !s.IsJoining():
 		return string(s.Role)
 	case s.Raft != nil && s.Raft.Candidacy != nil && s.Raft.Candidacy.PreVote:
 		return color.YellowString("pre-candidate")
@@ -76,11 +77,17 @@ func roleText(s client.Status) string {
 	return color.YellowString(string(s.Role))
 }
 
-// votersText says how many voters are reachable, and what stops or delays writes.
+// votersText says how many voters and permanent learners are reachable, and what stops or delays writes.
 func votersText(c condition.Condition) string {
 	text := fmt.Sprintf("%d/%d", c.Reachable, c.Voters)
 	slow := c.Where(func(m condition.Member) bool { return m.Voter && m.Trouble.IsSlow() })
 	stalled := c.Where(func(m condition.Member) bool { return m.Voter && m.Idle && !m.Trouble.IsSlow() })
+	away := c.Where(func(m condition.Member) bool { return m.StaysLearner && !m.InContact })
+	if learners := len(c.Learners()); len(away) > 0 {
+		text += fmt.Sprintf(" +%d/%s", learners-len(away), words.Count(learners, "learner"))
+	} else if learners > 0 {
+		text += " +" + words.Count(learners, "learner")
+	}
 	if len(stalled) > 0 {
 		text += fmt.Sprintf(" (%d stalled)", len(stalled))
 	}
@@ -100,7 +107,7 @@ func votersText(c condition.Condition) string {
 		return color.RedString("NO LEADER " + text)
 	case outlook != condition.Writable:
 		return color.RedString(text)
-	case len(stalled)+len(slow) > 0 || c.Reachable < c.Voters:
+	case len(stalled)+len(slow)+len(away) > 0 || c.Reachable < c.Voters:
 		return color.YellowString(text)
 	}
 	return color.GreenString(text)

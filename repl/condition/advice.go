@@ -18,6 +18,7 @@ type Cause struct{ real, played string }
 //
 //   - WHO is the members, as in "n2 and n3", and NODES is the same as the arguments of a command,
 //   - {a|b} is a for one member, and b for several,
+//   - FLAG is " -learner" if the member is a permanent learner,
 //   - REPAIR is what ends the present faults.
 var (
 	// These are the states of a node. A real cluster cannot tell all of them apart.
@@ -30,12 +31,12 @@ var (
 	isRemoved  = Cause{played: "`wipe WHO` and then `add WHO` bring WHO back as a new node."}
 	isAbsent   = Cause{played: "`add WHO` starts a new node with that name."}
 	isDiverged = Cause{
-		played: "It has diverged. If there is a leader, `wipe WHO`, `remove WHO` and `add WHO` replace it."}
+		played: "It has diverged. If there is a leader, `wipe WHO`, `remove WHO` and `add WHOFLAG` replace it."}
 
 	CauseLostData = Cause{
 		"Check that it has its data directory. If the data is gone, a node with -peers replaces the member by itself " +
-			"once there is a leader. Without -peers, `remove WHO` and start the node with -join.",
-		"It was wiped. If there is a leader, `remove WHO` and `add WHO` replace it."}
+			"once there is a leader. Without -peers, `remove WHO` and start the node withFLAG -join.",
+		"It was wiped. If there is a leader, `remove WHO` and `add WHOFLAG` replace it."}
 	CauseNotJoined = Cause{"If that lasts, `remove WHO` and start the node with -join.",
 		"An `add` is still running, and says what it is waiting for."}
 	CauseStalled = Cause{
@@ -85,7 +86,12 @@ func (c Condition) Advise(cause Cause, members ...string) string {
 		text = cause.played
 	}
 	text = byNumber.ReplaceAllString(text, verb(len(members), "$1", "$2"))
-	fill := strings.NewReplacer("WHO", words.List(members), "NODES", strings.Join(members, " "), "REPAIR", c.repair())
+	flag := ""
+	if m, _ := c.Member(command.First(members)); m.StaysLearner {
+		flag = " -learner"
+	}
+	fill := strings.NewReplacer(
+		"WHO", words.List(members), "NODES", strings.Join(members, " "), "FLAG", flag, "REPAIR", c.repair())
 	text = fill.Replace(text)
 	if c.Plays(members...) && c.faults.States == nil && !c.hasRemote && strings.Contains(text, "`") {
 		return text + " Type that in the playground's own shell."

@@ -88,6 +88,8 @@ type Condition struct {
 type Member struct {
 	Name, Address string
 	Voter         bool
+	// StaysLearner: the member is a permanent learner. Any other member without a vote is joining.
+	StaysLearner bool
 	// InContact: the member can work with the leader or, without a leader, could take part in an election.
 	InContact bool
 	// Trouble is the worst one that the member has.
@@ -189,7 +191,7 @@ func (f Facts) member(i int, inContact bool, c Condition) Member {
 	listed, own := f.Members[i], f.Own[i]
 	m := Member{
 		Name: listed.Name, Address: listed.KVAddress, Voter: listed.Voter, InContact: inContact,
-		err: own.Err, state: f.Faults.States[listed.Name],
+		StaysLearner: listed.StaysLearner && !listed.Voter, err: own.Err, state: f.Faults.States[listed.Name],
 	}
 	m.Trouble, m.Took = f.trouble(i, inContact, c.Leader, c.HasLeadersView)
 	mayFollowAnother := !f.answers(i) && m.Name != c.Leader && f.mayHang(c.Leader)

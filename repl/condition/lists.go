@@ -87,9 +87,10 @@ func newer(earlier, list client.Membership) client.Membership {
 	}
 	// Even a restarted leader lacks the ID until its first commit.
 	list.ClusterID = cmp.Or(list.ClusterID, earlier.ClusterID)
-	for i, m := range list.Members { // a member that has restarted learns the client addresses from a leader
+	for i, m := range list.Members { // a member that has restarted learns the rest of each row from a leader
 		if known := slices.Index(earlier.Names(), m.Name); known >= 0 && m.KVAddress == "" {
 			list.Members[i].KVAddress = earlier.Members[known].KVAddress
+			list.Members[i].StaysLearner = earlier.Members[known].StaysLearner && !m.Voter
 		}
 	}
 	return list

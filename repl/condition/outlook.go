@@ -124,6 +124,9 @@ func (c Condition) Where(test func(Member) bool) []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !test(m) })
 }
 
+// Learners returns the permanent learners.
+func (c Condition) Learners() []Member { return c.Where(func(m Member) bool { return m.StaysLearner }) }
+
 // Idle returns the voters that are in contact, but cannot help to commit.
 func (c Condition) Idle() []Member { return c.Where(func(m Member) bool { return m.Voter && m.Idle }) }
 

@@ -105,7 +105,7 @@ func (c Condition) clause(m Member, names []string) string {
 	case Starting:
 		return who + " " + are(n) + " starting"
 	case Empty:
-		if !m.Voter { // the leader lists a new node before that node knows its cluster
+		if !m.Voter && !m.StaysLearner { // the leader lists a new node before that node knows its cluster
 			return who + verb(n, " runs, but has", " run, but have") + " not joined yet"
 		}
 		return who + verb(n, " runs, but has lost its data", " run, but have lost their data")
@@ -204,7 +204,7 @@ func (c Condition) Consequence() []string {
 		case c.IsLeaderAlone():
 			return []string{"The leader hears from " + voters + ", and " + needed + ", so writes wait."}
 		}
-		return []string{left + ", and " + needed + ", so nothing can be written."}
+		return append([]string{left + ", and " + needed + ", so nothing can be written."}, c.uncounted()...)
 	case NoLeader:
 		return c.leaderless()
 	case Blocked:
@@ -226,6 +226,15 @@ func (c Condition) Consequence() []string {
 		return []string{"Writes go on."}
 	}
 	return nil
+}
+
+// uncounted returns a sentence about the learners that run, which a person may take for a part of the majority.
+func (c Condition) uncounted() []string {
+	running := Names(c.Where(func(m Member) bool { return m.StaysLearner && m.err == nil && !c.faults.Stop(m.Name) }))
+	if len(running) == 0 {
+		return nil
+	}
+	return []string{words.List(running) + verb(len(running), " is a learner, and does", " are learners, and do") + " not count."}
 }
 
 // Awaited says what a request is waiting for, as in "n2 or n3". asked is the only member to which the request goes, or

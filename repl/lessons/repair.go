@@ -101,6 +101,10 @@ func tryRepair(ctx context.Context, env *command.Env, used []string) error {
 			_, _, err := env.Playground.Add(ctx, name)
 			return errors.Join(err, fmt.Errorf("%s has just been added", name))
 		}
+		if m.Members[i].StaysLearner {
+			_, err := env.Client.PromoteMember(ctx, name)
+			return errors.Join(err, fmt.Errorf("%s has just been promoted", name))
+		}
 		own, _ := env.Client.Status(ctx, name) // a candidate may still win with the votes that were held
 		if !m.Members[i].Voter || !m.Members[i].Reachable || own.Leader.Name != m.Leader.Name {
 			return fmt.Errorf("%s does not follow the leader yet", name)

@@ -315,6 +315,7 @@ func (c *collector) describeMember(m client.MemberStatus, node playground.NodeIn
 	s, state := c.members[m.Name], cmp.Or(node.State, playground.Running)
 	log := c.lastLog(m.Name, state)
 	d := member{Name: m.Name, State: string(state), Role: client.RoleUnknown, Voter: m.Voter, logState: logOf(log)}
+	d.Learner = m.StaysLearner && !m.Voter
 	d.Stalled, d.Fault = m.Stalled, faultOf(c.env.Playground, m.Name)
 	if !c.timersWait() && time.Since(c.heldAt) < 2*statusEvery { // the leader's view still shows the hold
 		d.Stalled = false

@@ -76,6 +76,7 @@ type member struct {
 	State     string      `json:"state"` // that of a node of a playground, starting, or silent
 	Role      client.Role `json:"role"`
 	Voter     bool        `json:"voter"`
+	Learner   bool        `json:"learner"`   // a permanent one
 	Outside   bool        `json:"outside"`   // it is a node of a playground that the leader does not list
 	Reachable bool        `json:"reachable"` // from the leader
 	Stalled   bool        `json:"stalled"`   // according to the leader

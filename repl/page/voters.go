@@ -11,6 +11,7 @@ import (
 type voterChange struct {
 	Added   string `json:"added"`
 	Removed string `json:"removed"`
+	Demoted bool   `json:"demoted"` // the removed voter stays as a learner
 }
 
 // voterChanges returns the changes of the voters by the indexes of their entries.
@@ -26,7 +27,9 @@ func voterChanges(entries []*kvv1.LogEntry) map[uint64]*voterChange {
 		case before == nil:
 			changes[e.GetIndex()] = new(voterChange)
 		case len(voters) != len(before):
-			changes[e.GetIndex()] = &voterChange{Added: firstNotIn(voters, before), Removed: firstNotIn(before, voters)}
+			change := &voterChange{Added: firstNotIn(voters, before), Removed: firstNotIn(before, voters)}
+			change.Demoted = strings.Contains(e.GetSummary(), " "+change.Removed+" (learner)")
+			changes[e.GetIndex()] = change
 		}
 		before = voters
 	}

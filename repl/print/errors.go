@@ -155,7 +155,7 @@ var advice = map[string]string{
 	kverr.ErrTimeout.Reason:         "See `health`.",
 	kverr.ErrClusterMismatch.Reason: "Check the addresses: `status` shows the cluster of a node.",
 	kverr.ErrAlreadyMember.Reason:   "`members` lists the members of this cluster.",
-	kverr.ErrNotVoter.Reason:        "Wait until `members` shows it as a voter.",
+	kverr.ErrNotVoter.Reason:        "`promote` waits until a learner has caught up, and gives it a vote.",
 	kverr.ErrUnsafeRemoval.Reason:   "Restart the other voters first, or add new members.",
 	kverr.ErrTooManyOps.Reason:      "`kv node -max-txn-ops` sets the limit.",
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",

@@ -38,9 +38,9 @@ var glossary = TermList{
 			"pre-votes is a candidate, too, and still has its old term.",
 	},
 	{
-		Name: "learner", also: "non-voter", Command: "members", Lesson: "members", Paper: "§6",
+		Name: "learner", also: "non-voter", Command: "members", Lesson: "learner", Paper: "§6",
 		Meaning: "A member that gets the log, but has no vote and does not count for the majority. A new member is a learner " +
-			"until it has caught up.",
+			"until it has caught up, or for good if it has joined with -learner.",
 	},
 	{
 		Name: "election", also: "leader election", Command: "why election", Lesson: "timeout", Paper: "§5.2",

@@ -58,13 +58,19 @@ func (r *run) gather(ctx context.Context, note func(format string, args ...any))
 	return nil
 }
 
-// members returns the names of the members as the leader knows them. Other nodes may have missed a removal.
+// members returns the names of the members as the leader knows them, because other nodes may have missed a removal. It
+// notes the learners.
 func (r *run) members(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
 	for {
 		m, err := r.client.Members(ctx)
 		if err == nil && m.FromLeader {
+			for _, member := range m.Members {
+				if member.StaysLearner {
+					r.learners = append(r.learners, member.Name)
+				}
+			}
 			return m.Names(), nil
 		}
 		if !r.wait(ctx, retryPause) {

@@ -19,6 +19,7 @@ func Inject(ctx context.Context, env *command.Env, seed uint64) error {
 	r := &run{cluster: env.Playground, client: env.Client, emit: func(any) {}, length: roundLength}
 	r.kinds = slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool { return k.clients })
 	r.cluster.Reseed(seed)
+	_, _ = r.members(ctx) // without a leader, heal reports that after the first round
 	for seeds := rand.New(rand.NewPCG(seed, 0)); ; {
 		r.began, r.steps = time.Now(), plan(seeds.Uint64(), r.kinds, r.cluster.Names(), r.length)
 		_ = r.carryOut(ctx) // the program under test may have stopped a node, too

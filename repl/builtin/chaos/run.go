@@ -40,6 +40,8 @@ type run struct {
 	clients *clients
 	emit    func(any)
 	outside []string // nodes of the playground that are not members, and take no part
+	// learners are the permanent learners at the start. One that is replaced is a learner again.
+	learners []string
 
 	began  time.Time
 	steps  []*step
@@ -227,7 +229,7 @@ func (r *run) end(ctx context.Context, s *step) error {
 	return nil
 }
 
-// heal ends all faults but the delay of the whole run, and returns once all nodes vote.
+// heal ends all faults but the delay of the whole run, and returns once all nodes are members with their roles.
 func (r *run) heal(ctx context.Context) error {
 	for _, s := range r.steps {
 		_ = r.end(ctx, s) // never fails
@@ -243,7 +245,8 @@ func (r *run) heal(ctx context.Context) error {
 		}
 		members, err := r.client.Members(ctx)
 		for _, name := range r.names() {
-			if err == nil && !slices.Contains(members.Voters(), name) {
+			hasRole := func(m client.MemberStatus) bool { return m.Name == name && (m.Voter || m.StaysLearner) }
+			if err == nil && !slices.ContainsFunc(members.Members, hasRole) {
 				err = fmt.Errorf("%s is not a voter", name)
 			}
 		}
@@ -290,7 +293,7 @@ func (r *run) revive(ctx context.Context, name string) error {
 		_, err = r.client.RemoveMember(ctx, name) // the node lost its data before it was removed
 	}
 	if err == nil {
-		_, _, err = r.cluster.Add(ctx, name)
+		_, _, err = r.cluster.AddAs(ctx, name, slices.Contains(r.learners, name))
 	}
 	return err
 }

@@ -22,17 +22,25 @@ import (
 var join = &command.Command{
 	Name: "join", Args: "ADDRESS", Help: "Add the waiting node at an address to the cluster.", Writes: true,
 	More: "ADDRESS is the client address of a running node that belongs to no cluster. The node starts as a\n" +
-		"learner and gets its vote once it has caught up. If all members have moved, join connects them again.\n" +
-		"`kv node` without -bootstrap or -join starts such a node; see `help node`.",
-	Example:   "join localhost:8083",
-	NotOnEtcd: "use `etcdctl member add`",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		m, err := env.Client.AddMember(ctx, args[0])
-		if err != nil {
-			return nil, adviseJoin(ctx, env, args[0], err)
+		"learner and, without -learner, gets its vote once it has caught up. If all members have moved, join\n" +
+		"connects them again. `kv node` without -bootstrap or -join starts such a node; see `help node`.",
+	Example:      "join localhost:8083",
+	MoreExamples: []string{"join localhost:8083 -learner"},
+	NotOnEtcd:    "use `etcdctl member add`",
+	New: func(f *flag.FlagSet) command.Run {
+		learner := f.Bool("learner", false, "let the node stay a learner, which has no vote")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			add := env.Client.AddMember
+			if *learner {
+				add = env.Client.AddLearner
+			}
+			m, err := add(ctx, args[0])
+			if err != nil {
+				return nil, adviseJoin(ctx, env, args[0], err)
+			}
+			condition.SaidMember(env, m.Name)
+			return joined{Name: m.Name, Address: m.KVAddress, Role: client.RoleLearner, StaysLearner: m.StaysLearner}, nil
 		}
-		condition.SaidMember(env, m.Name)
-		return joined{Name: m.Name, Address: m.KVAddress, Role: client.RoleLearner}, nil
 	},
 }
 
@@ -63,10 +71,15 @@ type joined struct {
 	Address string         `json:"address"`
 	Role    client.Role    `json:"role" csv:"2"`
 	Took    print.Duration `json:"took_ms" csv:"3" print:"took"`
+
+	StaysLearner bool `json:"stays_learner"`
 }
 
 // Text implements print.Texter.
 func (j joined) Text() string {
+	if j.StaysLearner {
+		return "OK  " + j.Name + " is a member, and stays a learner."
+	}
 	return "OK  " + j.Name + " is a member. It gets its vote once it has caught up."
 }
 
@@ -84,34 +97,63 @@ var remove = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			name, err := nameOf(ctx, env, args[0])
-			if err != nil {
-				return nil, err
-			}
-			if args[0] == command.FollowerWord && name != args[0] {
-				err := client.ErrMemberNotFound.Withf("kv does not choose which follower to remove")
-				return nil, kverr.Advise(err, "Name the member; `members` lists them.")
-			}
-			if !*yes {
-				confirmed, err := confirmRemoval(ctx, env, name)
-				if !confirmed {
-					return command.Unchanged, err
-				}
-				// The time that a person took to answer does not count, so the command's limit begins anew.
-				if timeout, isGiven := env.Client.Timeout(); isGiven && session.IsAsked(env) {
-					var stop func()
-					ctx, stop = env.Client.LimitOutage(ctx, timeout)
-					defer stop()
-				}
-			}
-			m, err := env.Client.RemoveMember(ctx, name)
-			if err != nil {
-				return nil, adviseDelete(ctx, env, name, err)
+			m, err := removing.run(ctx, env, args[0], *yes)
+			if m == nil {
+				return command.Unchanged, err
 			}
 			condition.SaidMember(env, m.Name)
 			return removed{Name: m.Name}, nil
 		}
 	},
+}
+
+// lossOfVote is a change after which a member does not vote: a removal or a demotion.
+type lossOfVote struct {
+	verb     string
+	question string // NAME stands for the member
+	call     func(*client.Client, context.Context, string) (client.Member, error)
+}
+
+var (
+	removing = lossOfVote{"remove", "Remove NAME for good?", (*client.Client).RemoveMember}
+	demoting = lossOfVote{"demote", "Make NAME a learner?", (*client.Client).DemoteMember}
+)
+
+// run asks, and makes the change to the member that a word stands for. It returns nil unless the change was made.
+func (l lossOfVote) run(ctx context.Context, env *command.Env, word string, yes bool) (*client.Member, error) {
+	name, err := nameOf(ctx, env, word)
+	if err != nil {
+		return nil, err
+	}
+	if word == command.FollowerWord && name != word {
+		err := client.ErrMemberNotFound.Withf("kv does not choose which follower to %s", l.verb)
+		return nil, kverr.Advise(err, "Name the member; `members` lists them.")
+	}
+	if !yes {
+		confirmed, err := l.confirm(ctx, env, name)
+		if !confirmed {
+			return nil, err
+		}
+		// The time that a person took to answer does not count, so the command's limit begins anew.
+		if timeout, isGiven := env.Client.Timeout(); isGiven && session.IsAsked(env) {
+			var stop func()
+			ctx, stop = env.Client.LimitOutage(ctx, timeout)
+			defer stop()
+		}
+	}
+	m, err := l.call(env.Client, ctx, name)
+	if err != nil {
+		return nil, l.explain(ctx, env, name, err)
+	}
+	return &m, nil
+}
+
+// explain adds advice to an error.
+func (l lossOfVote) explain(ctx context.Context, env *command.Env, name string, err error) error {
+	if l.verb == "remove" { // which sounds like a command for keys
+		return adviseDelete(ctx, env, name, err)
+	}
+	return err
 }
 
 // nameOf returns the name of the member that a word stands for, or the word if it stands for none.
@@ -121,31 +163,31 @@ func nameOf(ctx context.Context, env *command.Env, word string) (string, error) 
 	return command.First(names), err
 }
 
-// confirmRemoval asks whether to remove a member. It fails without a question if the removal cannot succeed.
-func confirmRemoval(ctx context.Context, env *command.Env, name string) (bool, error) {
+// confirm asks whether to make the change. It fails without a question if the change cannot succeed.
+func (l lossOfVote) confirm(ctx context.Context, env *command.Env, name string) (bool, error) {
 	err := session.NeedMajority(ctx, env)
 	if err != nil {
 		return false, err
 	}
 	if isNoMember(ctx, env, name) {
-		return false, adviseDelete(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
+		return false, l.explain(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
 	}
 	cluster := topologyOf(ctx, env)
 	loses, effect := cluster.apply(removal(name))
 	if loses && session.IsAsked(env) {
-		return false, unsafeRemoval(name, cluster.quorum())
+		return false, l.unsafe(name, cluster.quorum())
 	}
-	return env.Confirm(effect + "Remove " + name + " for good?"), nil
+	return env.Confirm(effect + strings.Replace(l.question, "NAME", name, 1)), nil
 }
 
-// unsafeRemoval returns the error with which the cluster would refuse a removal that leaves no majority.
-func unsafeRemoval(name string, left condition.Quorum) error {
+// unsafe returns the error with which the cluster would refuse a change that leaves no majority.
+func (l lossOfVote) unsafe(name string, left condition.Quorum) error {
 	if left.Voters == 0 {
-		err := kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", name)
+		err := kverr.ErrUnsafeRemoval.Withf("cannot %s %q: it is the only voter", l.verb, name)
 		return kverr.Advise(err, "A cluster needs a voter. Add another member first.")
 	}
-	return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of %s would be reachable, which is no majority",
-		name, left.Reachable, words.Count(left.Voters, "voter"))
+	return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of %s would be reachable, which is no majority",
+		l.verb, name, left.Reachable, words.Count(left.Voters, "voter"))
 }
 
 // isNoMember reports whether the leader says that no member has a name.

@@ -14,7 +14,7 @@ import (
 
 // Commands are the commands of this package.
 var Commands = []*command.Command{
-	leader, members, status, health, ping, diff, join, transfer, remove, snapshot, settings,
+	leader, members, status, health, ping, diff, join, transfer, remove, promote, demote, snapshot, settings,
 }
 
 // view is the cluster as its members describe it.

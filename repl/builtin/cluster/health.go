@@ -299,6 +299,9 @@ func (v view) judgeMajority(failed error) finding {
 		return v.judgeTolerance(text, q.Tolerated())
 	case q.Reachable < q.Voters:
 		return finding{warning, "majority", text + "; the next failure stops the cluster", v.adviceOnOtherVoters()}
+	case len(v.condition().Learners()) > 0:
+		return finding{warning, "majority", text + "; no failure is tolerated",
+			"Three voters tolerate one failure. `promote " + v.condition().Learners()[0].Name + "` gives a learner a vote."}
 	default:
 		return finding{warning, "majority", text + "; no failure is tolerated", v.advise(condition.CauseFewVoters)}
 	}
@@ -371,7 +374,11 @@ func (v view) judgeMember(i int) (found []finding) {
 					"entry") + " of its log",
 				"It does so once there is a leader. Until then, stale reads and backups lack them."})
 	}
-	if !m.Voter {
+	switch {
+	case m.Voter:
+	case m.StaysLearner:
+		found = append(found, finding{ok, m.Name, "a permanent learner, which has no vote", ""})
+	case v.FromLeader: // a member that has restarted learns from a leader which learners are permanent
 		found = append(found, finding{ok, m.Name, "a learner, which gets its vote once it has caught up", ""})
 	}
 	return found
@@ -428,7 +435,10 @@ func (v view) judgeSilence(i int) finding {
 	default:
 		advice += " If it has moved, `join` its new client address."
 	}
-	return finding{warning, m.Name, why, advice}
+	if m.StaysLearner {
+		advice += " It is a learner, so no write waits for it. But while it is down, the cluster version cannot rise."
+	}
+	return finding{warning, m.Name, why, strings.TrimSpace(advice)}
 }
 
 // tried returns the addresses at which members have tried to connect to another one in vain, and why.

@@ -17,6 +17,7 @@ var members = &command.Command{
 	More: "APPLIED is the last log entry that a member has applied, BEHIND the number of committed\n" +
 		"entries that it lacks, CONTACT the time since its last contact with the leader. The STATE is\n" +
 		"  ok         the member answers\n" +
+		"  joining    it answers, and gets a vote once it has caught up; any other learner is permanent\n" +
 		"  starting   it is loading its data (only on a terminal)\n" +
 		"  stalled    it answers, but has stored none of the entries that it lacks for 2 s\n" +
 		"  late       it answers, but the leader gets no answer in time (only on a terminal)\n" +
@@ -71,6 +72,8 @@ type member struct {
 	Behind      *uint64         `json:"behind" spare:"6"`
 	Contact     *print.Duration `json:"last_contact_ms" spare:"5"`
 	Version     string          `json:"version" spare:"1"`
+
+	StaysLearner bool `json:"stays_learner" head:"-"`
 }
 
 // member describes a member by its own words, and by those of the leader where it does not
@@ -78,7 +81,7 @@ type member struct {
 func (v view) member(i int) member {
 	seen, own := v.Members[i], v.Own[i]
 	m := member{Name: seen.Name, Role: roleState(v.role(i)), Voter: seen.Voter, State: v.state(i),
-		Address: seen.KVAddress, RaftAddress: seen.RaftAddress, Version: seen.Version}
+		Address: seen.KVAddress, RaftAddress: seen.RaftAddress, Version: seen.Version, StaysLearner: seen.StaysLearner}
 	if own.Err == nil && !condition.IsStarting(own.Value) {
 		m.Version = own.Value.Self.Version // it may not have registered yet
 		m.Term, m.Applied = new(own.Value.Term), new(own.Value.AppliedIndex)
@@ -99,10 +102,14 @@ func (v view) member(i int) member {
 }
 
 // role returns the role that a member has by its own account, unless it has not noticed yet that
-// another leads.
+// another leads, or that it was promoted or demoted.
 func (v view) role(i int) client.Role {
 	seen, own := v.Members[i], v.Own[i]
 	switch {
+	case v.FromLeader && own.Value.Role == client.RoleFollower && !seen.Voter:
+		return client.RoleLearner
+	case v.FromLeader && own.Value.Role == client.RoleLearner && seen.Voter:
+		return seen.Role
 	case own.Err == nil && !(v.FromLeader && own.Value.Role == client.RoleLeader && seen.Role != client.RoleLeader):
 		return own.Value.Role
 	case v.FromLeader:
@@ -129,6 +136,8 @@ func (v view) state(i int) print.State {
 		return print.State{Word: "starting", Mood: print.Warning}
 	case answers && v.Members[i].Stalled && !v.Faults.HoldsAll(): // the state repeats what the list says
 		return print.State{Word: "stalled", Mood: print.Warning}
+	case answers && reached && v.FromLeader && !v.Members[i].Voter && !v.Members[i].StaysLearner:
+		return print.State{Word: "joining", Mood: print.Warning}
 	case answers && (reached || !v.FromLeader):
 		return print.State{Word: "ok", Mood: print.Good}
 	case v.forPerson && v.condition().Members[i].Trouble == condition.Late:

@@ -83,6 +83,9 @@ func (v view) judgeLostMajority() finding {
 	if len(empty) == 1 {
 		detail = fmt.Sprintf("%v; %s has lost its data", v.quorum(), empty[0])
 	}
+	if len(others) == 0 {
+		others = condition.Names(v.condition().Learners())
+	}
 	survivor := strings.Join(others, " or ")
 	if len(others) > 1 {
 		survivor += ", whichever has the newest log"
@@ -99,7 +102,7 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 	switch {
 	case v.reaches(i), v.Faults.Stop(m.Name): // the address is wrong only for this client, or the cause is known
 		return finding{}, false
-	case v.isEmpty(i) && !m.Voter:
+	case v.isEmpty(i) && !m.Voter && !m.StaysLearner:
 		return finding{warning, m.Name, "it runs, but has not joined yet",
 			v.advise(condition.CauseNotJoined, m.Name)}, true
 	case v.isEmpty(i) && v.lostMajority():
@@ -177,7 +180,9 @@ func (v view) judgeList() []finding {
 	}
 	var addresses []string
 	for _, m := range v.Members {
-		addresses = append(addresses, m.KVAddress)
+		if !m.StaysLearner {
+			addresses = append(addresses, m.KVAddress)
+		}
 	}
 	voters := v.Voters()
 	for _, check := range v.peers {

@@ -24,25 +24,26 @@ import (
 
 var add = &command.Command{
 	Name: "add", Args: "[NODE]", Playground: true, Help: "Start a new node and add it to the cluster.",
-	More: "It joins as a learner and gets a vote once it has caught up. The command waits for that until it is\n" +
-		"interrupted, or until the time of -wait or of a given -timeout is over.",
-	Example: "add", MoreExamples: []string{"add n5 -wait 30s"},
+	More: "It joins as a learner and, without -learner, gets a vote once it has caught up. The command waits until\n" +
+		"it has caught up, unless it is interrupted, or the time of -wait or of a given -timeout is over.",
+	Example: "add", MoreExamples: []string{"add n5 -learner -wait 30s"},
 	New: func(f *flag.FlagSet) command.Run {
 		var limit time.Duration
 		command.Value(f, &limit, "wait", "give up after `TIME` (default: no limit)", command.Duration)
+		learner := f.Bool("learner", false, "let the node stay a learner, which has no vote")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			return addNode(ctx, env, command.First(args),
+			return addNode(ctx, env, command.First(args), *learner,
 				cmp.Or(limit, command.GivenTimeout(env.Client), math.MaxInt64))
 		}
 	},
 }
 
-func addNode(ctx context.Context, env *command.Env, wanted string, limit time.Duration) (any, error) {
+func addNode(ctx context.Context, env *command.Env, wanted string, learner bool, limit time.Duration) (any, error) {
 	defer explainWait(ctx, env, wanted)()
 	adding, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	name, votes, err := env.Playground.Add(adding, wanted)
-	isLate := !votes && adding.Err() != nil && ctx.Err() == nil
+	name, isReady, err := env.Playground.AddAs(adding, wanted, learner)
+	isLate := !isReady && adding.Err() != nil && ctx.Err() == nil
 	switch {
 	case isLate && err == nil:
 		err = fmt.Errorf("%s has joined, but has not caught up within %s; it has no vote yet", name, limit)
@@ -57,11 +58,13 @@ func addNode(ctx context.Context, env *command.Env, wanted string, limit time.Du
 	if err != nil {
 		return nil, adviseRepair(env.Playground, wanted, err)
 	}
-	if !votes {
+	d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
+	if learner {
+		d.what = "It is a learner"
+	} else if !isReady {
 		env.Note("%s gets its vote once it has caught up.", name)
 	}
-	d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
-	return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: votes}, nil
+	return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: isReady && !learner}, nil
 }
 
 // explainWait says what the `add` of a node is waiting for, until end is called. name is "" if kv chooses it.

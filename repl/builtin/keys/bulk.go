@@ -59,7 +59,7 @@ func (r read) saving(ctx context.Context, env *command.Env, keys client.Range) (
 // client's write. In a secured cluster, a member shows its log only to an admin.
 func revisionWithAllWrites(ctx context.Context, c *client.Client, member string, s client.Status) (uint64, bool) {
 	hasRestarted := assessment.Unapplied(s) > 0
-	if hasRestarted || s.Role == client.RoleLearner { // a learner may still be receiving the keys
+	if hasRestarted || s.IsJoining() {
 		return 0, false
 	}
 	log, err := c.Log(ctx, member, &kvv1.LogEntriesRequest{From: s.AppliedIndex + 1, To: s.LastLogIndex})

@@ -247,7 +247,8 @@ func lineOf(e client.Event) (l Line, ok bool) {
 		l.retried = e.Err != nil && !errors.Is(e.Err, kverr.ErrQuota) && !errors.Is(e.Err, kverr.ErrOverloaded)
 	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_PEER_LOST,
 		kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_SNAPSHOT_TAKEN, kvv1.Event_KIND_SNAPSHOT_INSTALLED, kvv1.Event_KIND_MEMBER_JOINED,
-		kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_TRANSFER_REQUESTED,
+		kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_DEMOTED, kvv1.Event_KIND_MEMBER_REMOVED,
+		kvv1.Event_KIND_TRANSFER_REQUESTED,
 		kvv1.Event_KIND_OVERWRITTEN:
 	default: // votes, and which leader a member follows
 		return l, false

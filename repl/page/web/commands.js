@@ -57,13 +57,13 @@ const canChangeMembers = frame =>
  * Returns the offer that makes a new member of a node that cannot return with its data.
  * @type {(frame: Frame, words: string, member: Member) => Offer}
  */
-function ofRenewal(frame, words, { name, state, outside, fault }) {
+function ofRenewal(frame, words, { name, state, outside, fault, learner }) {
   const isMember = !outside && state !== 'removed'
   const steps = [
     (fault || hasBrokenLink(frame, name)) && `heal ${name}`,
     state !== 'wiped' && `wipe ${name} -y`,
     isMember && `remove ${name} -y`,
-    `add ${name}`,
+    `add ${name}${learner ? ' -learner' : ''}`,
   ]
   const first = state === 'wiped' ? `Remove ${name} from the cluster` : `Delete the data of ${name}`
   const question = `${first}, and add it as a new node?`
@@ -165,12 +165,20 @@ function getsHeartbeats(frame, name) {
   return !link?.cut && (!link?.held || frame.slow_motion !== null)
 }
 
+/** @type {(frame: Frame, member: Member) => Offer} */
+function ofPromotion(frame, { name, reachable }) {
+  const promotion = changing(frame, 'Give it a vote', `promote ${name}`, `Make ${name} a voter? The majority may grow.`)
+  return frame.playground ? onlyIf(reachable && canChangeMembers(frame) && !holds(frame), promotion) : promotion
+}
+
 /**
- * Returns the offer that makes a member the leader or, if it is the leader, makes another one lead.
+ * Returns the offer that makes a member the leader or, if it is the leader, makes another one lead. A learner needs a
+ * vote first.
  * @param {Frame} frame
  * @param {Member} member
  */
 function ofTransfer(frame, member) {
+  if (member.learner) return ofPromotion(frame, member)
   const leads = member.role === 'leader'
   const words = leads ? 'Hand over' : 'Make it lead'
   const command = leads ? 'transfer' : `transfer ${member.name}`
@@ -205,7 +213,7 @@ export function ofMember(frame, member) {
         on('Stop', 'stop'),
         on('Pause', 'pause'),
         isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
-        holds(frame) && !leads && !getsHeartbeats(frame, name) ? on('Run for leader', 'elect') : transfer,
+        holds(frame) && !leads && !member.learner && !getsHeartbeats(frame, name) ? on('Run for leader', 'elect') : transfer,
         ...details,
         ...removal,
       ]

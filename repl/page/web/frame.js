@@ -28,7 +28,7 @@ export const isBeyondRepair = ({ state }) => state === 'wiped' || state === 'div
 export function lostMajority({ members, quorum: { voters, needed, reachable } }) {
   const lost = members.filter(m => m.voter && isBeyondRepair(m)).map(m => m.name)
   // A node that is not listed as a voter may know a newer list.
-  const mayKnowMore = members.some(m => !m.voter && !m.outside && !isBeyondRepair(m) && m.state !== 'removed')
+  const mayKnowMore = members.some(m => !m.voter && !m.learner && !m.outside && !isBeyondRepair(m) && m.state !== 'removed')
   return reachable < needed && voters - lost.length < needed && !mayKnowMore ? lost : []
 }
 

@@ -79,6 +79,7 @@ export {}
  * @property {string} state
  * @property {string} role
  * @property {boolean} voter
+ * @property {boolean} learner
  * @property {boolean} outside
  * @property {boolean} reachable
  * @property {boolean} stalled
@@ -355,6 +356,7 @@ export {}
  * @typedef {object} VoterChange See page.voterChange.
  * @property {string} added
  * @property {string} removed
+ * @property {boolean} demoted
  */
 
 /**

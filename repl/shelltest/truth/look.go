@@ -157,6 +157,7 @@ func (w *world) demandNews(before, now moment) {
 	for _, name := range now.names() {
 		works := func(m moment) bool { return m.answers(name) && m.linked(m.leader, name) }
 		switch was, is := slices.Contains(before.voters, name), slices.Contains(now.voters, name); {
+		case was != is && now.members[name].wasLearner:
 		case was && !is:
 			demand(name+`[^.]* removed`, name+" was removed")
 		case !was && is && before.members[name].state == down:

@@ -33,6 +33,8 @@ type member struct {
 	voters  []string
 	follows string // its leader
 	applied uint64
+	// wasLearner: the node has been a permanent learner, so it may get or lose its vote while it stays a member.
+	wasLearner bool
 	// termBefore is the term that the node had at the moment before.
 	termBefore uint64
 	// usedSyncs are the times of a sync that the node may have measured last.

@@ -122,7 +122,7 @@ func (d *dice) event() (steps []string, repair string) {
 
 func (d *dice) ordinaryEvent(names []string) (steps []string, repair string) {
 	one, some := d.oneOf(names[0], "leader"), strings.Join(names[:1+d.IntN(len(names))], " ")
-	switch kind := d.IntN(8); {
+	switch kind := d.IntN(11); {
 	case kind == 0:
 		return []string{"stop " + one}, "start all"
 	case kind == 1:
@@ -136,6 +136,11 @@ func (d *dice) ordinaryEvent(names []string) (steps []string, repair string) {
 		return []string{"remove " + one}, ""
 	case kind == 5:
 		return []string{"transfer " + names[0]}, ""
+	case (kind == 6 || kind == 7) && d.nodes < 5:
+		d.nodes++
+		return []string{"add -learner"}, fmt.Sprint("promote n", d.nodes)
+	case kind == 8:
+		return []string{"demote " + one}, "promote " + names[0]
 	}
 	return []string{d.oneOf("stop", "kill") + " all", "# wait " + d.duration(0.2, 30), "start " + some}, "start all"
 }

@@ -141,6 +141,7 @@ func updated(m member, n *node.Node) member {
 		before := m
 		m.term, m.leads = n.Leads()
 		m.voters, m.applied = n.Voters(), n.AppliedIndex()
+		m.wasLearner = m.wasLearner || n.StaysLearner()
 		m.follows = n.Stats().Status.GetHeader().GetLeader().GetName()
 		if m.applied != before.applied {
 			m.lastApplied = time.Now()

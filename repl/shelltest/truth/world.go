@@ -215,7 +215,7 @@ func (w *world) command(line string) bool {
 	line = w.withLeader(line)
 	markChanging := func(m *member) { m.state = changing }
 	name, arguments, _ := strings.Cut(line, " ")
-	mayTransfer := slices.Contains([]string{"stop", "restart", "remove", "transfer"}, name)
+	mayTransfer := slices.Contains([]string{"stop", "restart", "remove", "demote", "transfer"}, name)
 	w.truth.change(func(next *moment) { next.mayTransfer = mayTransfer })
 	defer w.truth.change(func(next *moment) { next.mayTransfer = false })
 	switch name {

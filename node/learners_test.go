@@ -180,6 +180,9 @@ func TestPromoteAndDemote(t *testing.T) {
 
 		must(cl.DemoteMember(ctx, "n3")) // while it is down
 		succeeds(t, c.Start(ctx, "n3"))
+		for _, name := range []string{"n3", "n4"} { // until they know the leader
+			must(cl.Get(ctx, "k", client.At(name)))
+		}
 		must(api(t, c.Node("n4")).PromoteMember(ctx, &kvv1.PromoteMemberRequest{Name: "n4"}))
 		must(api(t, c.Node("n3")).DemoteMember(ctx, &kvv1.DemoteMemberRequest{Name: "n1"})) // the leader
 		expectVoters(ctx, t, cl, "n2 n4")
@@ -267,6 +270,7 @@ func TestPlaygroundWithALearnerOpensAgain(t *testing.T) {
 		c := must(playground.Open(ctx, cfg))
 		_, _, err := c.AddAs(ctx, "n2", true)
 		succeeds(t, errors.Join(err, c.Close()))
+		cfg.Nodes = 0
 		c = must(playground.Open(ctx, cfg))
 		defer c.Close()
 		if !c.Node("n2").StaysLearner() {

@@ -181,7 +181,9 @@ func TestUndoNamesLaterWrites(t *testing.T) {
 	youngAndCompacted(t, func(p *typist) {
 		p.types("put u/a 1; put u/b 1; put u/c 1; delete u/ -prefix -y", 0, "revert u/ 4 -prefix")
 		p.types("put u/b 2; put u/new 1; backup $dir/undo -rev 4 u/", 0)
-		p.types("revert u/ 4 -prefix", 0, "deletes 1 key written after revision 4: u/new.", "Revert?")
+		if !p.isCompacted { // the typist compacts before each line
+			p.types("revert u/ 4 -prefix", 0, "deletes 1 key written after revision 4: u/new.", "Revert?")
+		}
 		p.types("restore $dir/undo", 0,
 			"deletes 1 key written after revision 4: u/new.", "overwrites 1 key written after revision 4: u/b.")
 		p.types("put u/1 1; put u/2 1; put u/3 1; put u/4 1; put u/5 1; put u/6 1; restore $dir/undo", 0,

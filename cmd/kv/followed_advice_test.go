@@ -111,7 +111,7 @@ var hintRows = map[string]mistake{
 	"member list":              {out: "n1"},
 	"member add":               {code: 1, out: "127.0.0.1:1"},
 	"member remove NAME":       {code: 3, out: "n9"},
-	"member promote":           {out: "n1"},
+	"member promote":           {words: map[string]string{"MEMBER": "n1"}, out: "n1"},
 	"endpoint health":          {out: "voter"},
 	"endpoint status":          {out: "n1"},
 	"endpoint hashkv":          {},

@@ -134,7 +134,7 @@ func TestUnknownEntryStopsTheMachine(t *testing.T) {
 		"new put field":    {[]byte("\x0a\x07\x0a\x05\x0a\x01b\x78\x07"), ErrUnknownCommand},
 		"new delete field": {[]byte("\x0a\x08\x12\x06\x0a\x01a\x32\x01x"), ErrUnknownCommand},
 		"new ID field":     {[]byte("\x0a\x09\x0a\x07\x0a\x01b\x3a\x02\x28\x01"), ErrUnknownCommand},
-		"new deep field":   {[]byte("\x0a\x06\x4a\x04\x0a\x02\x30\x01"), ErrUnknownCommand},
+		"new deep field":   {[]byte("\x0a\x06\x4a\x04\x0a\x02\x78\x01"), ErrUnknownCommand},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -329,7 +329,7 @@ func TestNext(t *testing.T) {
 		}
 		for _, c := range [][2]string{
 			{"next", "no-quorum"}, {"05", "split-brain"}, {"2", "no-quorum"}, {"next", "timeout"}, {"3.2", "race"},
-			{"18", "snapshot"}, {"next", "move"},
+			{"18", "snapshot"}, {"next", "learner"}, {"next", "move"},
 		} {
 			s.types("learn " + c[0] + "; expect leader == n1")
 			if p := ProgressOf(s.session.Env.State); p.Name != c[1] {
@@ -337,7 +337,7 @@ func TestNext(t *testing.T) {
 			}
 		}
 		command.Of[course](s.session.Env.State).reached = named(order[len(order)-1]) // it needs a temporary playground
-		for _, word := range []string{"next", "0", "37", "1.6"} {
+		for _, word := range []string{"next", "0", "38", "1.6"} {
 			s.types("expect learn " + word + " fails with not-found")
 		}
 		s.types(`expect learn matches '\Aelection\tThe leader fails'`)

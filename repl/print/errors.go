@@ -156,7 +156,7 @@ var advice = map[string]string{
 	kverr.ErrClusterMismatch.Reason: "Check the addresses: `status` shows the cluster of a node.",
 	kverr.ErrAlreadyMember.Reason:   "`members` lists the members of this cluster.",
 	kverr.ErrNotVoter.Reason:        "`promote` waits until a learner has caught up, and gives it a vote.",
-	kverr.ErrUnsafeRemoval.Reason:   "Restart the other voters first, or add new members.",
+	kverr.ErrUnsafeRemoval.Reason:   "Restart any voter that is down, or add another voter.",
 	kverr.ErrTooManyOps.Reason:      "`kv node -max-txn-ops` sets the limit.",
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",

@@ -89,14 +89,15 @@ var cases = []struct {
 	}},
 	{"NextLeaderIsLostWithTheEntryOfADemotion", 3, anyMode[:1], func(r *run) { // n1 is elected again with that entry
 		interrupted := r.when("(voters n1 n3", func() {
-			defer r.starve("n3")()
-			allowAll := r.onlyCandidate("n1")
+			defer r.drop("the entries for n3, and the requests for votes of all but n1", func(from, to string, req any) bool {
+				appended, _ := req.(*kvv1.AppendEntriesRequest)
+				return (to == "n3" && len(appended.GetEntries()) > 0) || (from != "n1" && asksForVote(req))
+			})()
 			time.Sleep(100 * time.Millisecond)
 			r.halt(sigkill, "n1")()
-			r.await(patience, func() bool { return r.leader() == "n1" })
+			r.await(patience, func() bool { n := r.node("n1"); return n != nil && n.Stats().Status.GetRole() == kvv1.Role_ROLE_LEADER })
 			time.Sleep(500 * time.Millisecond)
 			r.lose("n1")
-			allowAll()
 		})
 		r.demote("n2")
 		<-interrupted
@@ -303,13 +304,17 @@ func (r *run) when(text string, fault func()) (ended <-chan struct{}) {
 // onlyCandidate loses the requests for votes of all nodes but one.
 func (r *run) onlyCandidate(name string) (heal func()) {
 	return r.drop("the requests for votes of all but "+name, func(from, _ string, req any) bool {
-		switch req.(type) {
-		case *kvv1.RequestVoteRequest, *kvv1.RequestPreVoteRequest:
-			return from != name
-		default:
-			return false
-		}
+		return from != name && asksForVote(req)
 	})
+}
+
+func asksForVote(req any) bool {
+	switch req.(type) {
+	case *kvv1.RequestVoteRequest, *kvv1.RequestPreVoteRequest:
+		return true
+	default:
+		return false
+	}
 }
 
 func isNotice(_, _ string, req any) bool {

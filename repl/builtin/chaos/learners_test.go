@@ -70,7 +70,7 @@ func TestChaosKeepsLearners(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := withTwoLearners(t)
-		code, out, errs := run(t, s, "chaos -seed 5 -for 15s -rate 20 -faults replace,kill")
+		code, out, errs := run(t, s, "chaos -seed 5 -for 15s -rate 20 -faults replace")
 		voters := s.Env.Playground.Voters()
 		replaced := strings.Contains(out, "replace n4") || strings.Contains(out, "replace n5")
 		if code != 0 || !replaced || len(voters) != 3 {

@@ -184,7 +184,7 @@ func (l lossOfVote) confirm(ctx context.Context, env *command.Env, name string) 
 func (l lossOfVote) unsafe(name string, left condition.Quorum) error {
 	if left.Voters == 0 {
 		err := kverr.ErrUnsafeRemoval.Withf("cannot %s %q: it is the only voter", l.verb, name)
-		return kverr.Advise(err, "A cluster needs a voter. Add another member first.")
+		return kverr.Advise(err, "A cluster needs a voter. First add another member, or `promote` a learner.")
 	}
 	return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of %s would be reachable, which is no majority",
 		l.verb, name, left.Reachable, words.Count(left.Voters, "voter"))

@@ -170,6 +170,13 @@ test('leadership is offered only to a voter that the leader reaches', () => {
   assert.equal(commandOf(real, 'n2', 'Make it lead'), 'transfer n2')
 })
 
+test('a permanent learner is offered a vote, and is replaced by a learner', () => {
+  const learner = { voter: false, learner: true, role: 'learner' }
+  assert.equal(commandOf(withThird(learner), 'n3', 'Give it a vote'), 'promote n3')
+  assert.equal(commandOf(withThird({ ...learner, reachable: false }), 'n3', 'Give it a vote'), '')
+  assert.equal(general(withThird({ ...learner, state: 'wiped' })).at(-1).command, 'remove n3 -y; add n3 -learner')
+})
+
 test('a leader names its successor only while messages are held', () => {
   const members = [leader('n1', { log: log('2') }), member('n2'), member('n3', { log: log('2') })]
   assert.equal(commandOf(frame(members), 'n1', 'Hand over'), 'transfer')

@@ -33,6 +33,7 @@ export function member(name, fields = {}) {
     state: 'running',
     role: 'follower',
     voter: true,
+    learner: false,
     outside: false,
     reachable: (fields.state ?? 'running') === 'running',
     stalled: false,

@@ -25,9 +25,12 @@ func (s *state) keepTimed() {
 	}
 }
 
-// farOff is the distance from which two times that contradict each other show a clock that was set wrongly, and not
-// only one that has drifted.
-const farOff = int64(180 * 24 * time.Hour)
+const (
+	// drift is how far a write may be out of order before its time is in doubt.
+	drift = time.Minute
+	// farOff is how far a write must be from the time in question, so that it casts no doubt on other writes.
+	farOff = 180 * 24 * time.Hour
+)
 
 // Span is what the history knows about a time.
 type Span struct {
@@ -44,24 +47,29 @@ func (s Span) IsClear() bool {
 
 // SpanOf returns the moments around a time that is not after now. It visits the whole history.
 //
-// A write is passed over if it is far from the time, and out of order by as much. For example, revisions 7 to 9 were
-// written at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
+// If two writes are out of order, either clock may have been wrong, so neither write bounds the span. But if one of
+// them is in the future or far off, the other is trusted. For example, revisions 7 to 9 were written at 10:00, in the
+// year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
 func (v *View) SpanOf(t, now int64) Span {
 	moments := v.moments()
 	span := Span{After: Moment{v.revision + 1, now}}
 	latest := int64(math.MinInt64) // of the earlier writes
 	for _, m := range moments {
-		if m.Time <= t && !isFarBefore(m.Time, min(t, latest)) {
+		if m.Time <= t && !isBefore(m.Time, latest, drift) {
 			span.Before = m
 		}
-		latest = max(latest, m.Time)
+		if m.Time <= now && !isBefore(t, m.Time, farOff) {
+			latest = max(latest, m.Time)
+		}
 	}
 	earliest := now // of the later writes
 	for _, m := range slices.Backward(moments) {
-		if m.Time > t && !isFarBefore(max(t, earliest), m.Time) {
+		if m.Time > t && !isBefore(earliest, m.Time, drift) {
 			span.After = m
 		}
-		earliest = min(earliest, m.Time)
+		if !isBefore(m.Time, t, farOff) {
+			earliest = min(earliest, m.Time)
+		}
 	}
 	return span
 }
@@ -80,5 +88,5 @@ func (v *View) moments() []Moment {
 	return moments
 }
 
-// isFarBefore compares two times without an overflow.
-func isFarBefore(a, b int64) bool { return a < b && uint64(b-a) > uint64(farOff) }
+// isBefore reports whether a is before b by more than a margin. It does not overflow.
+func isBefore(a, b int64, margin time.Duration) bool { return a < b && uint64(b-a) > uint64(margin) }

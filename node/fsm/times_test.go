@@ -8,7 +8,11 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-const year = 365 * 24 * 60 // in minutes
+// Durations in minutes.
+const (
+	day  = 24 * 60
+	year = 365 * day
+)
 
 // minute returns the Unix time in nanoseconds of a minute, counted from the start of a test's cluster.
 func minute(n int) int64 {
@@ -115,7 +119,16 @@ func TestRevisionOfATime(t *testing.T) {
 		"in order":  {[]int{10, 20, 20, 30}, 40, map[int]string{9: "1", 10: "2", 19: "2", 20: "4", 35: "5"}},
 		"long calm": {[]int{10, 3 * year}, 3*year + 5, map[int]string{11: "2", 3*year - 5: "2", 3*year + 1: "3"}},
 		"a clock lags": {[]int{10, 20, 15, 30}, 40,
-			map[int]string{12: "2", 15: "unclear", 19: "unclear", 20: "4", 30: "5"}},
+			map[int]string{9: "1", 12: "unclear", 15: "unclear", 19: "unclear", 25: "unclear", 30: "5"}},
+		"a clock has drifted": {[]int{10, 21, 20}, 40, map[int]string{15: "2", 20: "unclear", 30: "4"}},
+		"a clock is a day ahead": {[]int{10, day, day + 1, 30}, 40,
+			map[int]string{5: "1", 25: "unclear", 35: "5"}},
+		"the last clock was a day ahead": {[]int{10, day, day + 1}, 40, map[int]string{5: "1", 39: "unclear"}},
+		"a clock was an hour ahead": {[]int{10, 80, 40, 85}, 90,
+			map[int]string{5: "1", 30: "unclear", 87: "5"}},
+		"a clock was an hour behind": {[]int{10, 20, -30, 40}, 50,
+			map[int]string{15: "unclear", 25: "unclear", 45: "5"}},
+		"the present clock is an hour behind": {[]int{70, 80, 30, 50}, 55, map[int]string{45: "4", 52: "5"}},
 		"a clock is years ahead": {[]int{10, 60 * year, 60*year + 1, 20, 30}, 40,
 			map[int]string{5: "1", 15: "unclear", 25: "5", 35: "6"}},
 		"a clock is years behind": {[]int{10, 20, -50 * year, 30, 40}, 50,

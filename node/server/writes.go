@@ -104,11 +104,17 @@ func (s *KV) setResult(c *call, r *fsm.Result, applied uint64) {
 	}
 }
 
-// appendRequest appends a client's request to the data of a log entry. Errors: ErrInvalid, and those of Allow.
+// appendRequest appends a client's request to the data of a log entry. Errors: ErrInvalid, ErrNoLeader, and those
+// of Allow.
 func (s *KV) appendRequest(data []byte, req proto.Message, caller *auth.Caller) ([]byte, error) {
 	c := &kvv1.Command{User: caller.ID(), OwnLeasesOnly: !caller.Admin()}
-	// In a secured cluster, a writer who is no user has a member's certificate or the secret.
-	c.ByMember = s.gate.Guard != nil && c.User == 0 && s.Machine.Version() >= kvv1.Version5
+	if guard := s.gate.Guard; guard != nil && c.User == 0 { // the writer has a member's certificate or the secret
+		isCurrent := guard.AppliedInTerm() // otherwise the log may still raise the version
+		c.ByMember = s.Machine.Version() >= kvv1.Version5
+		if !c.ByMember && !isCurrent {
+			return data, kverr.ErrNoLeader.Withf("the leader was just elected and is not ready yet")
+		}
+	}
 	switch req := req.(type) {
 	case *kvv1.PutRequest:
 		c.Op = &kvv1.Command_Put{Put: req}

@@ -23,8 +23,8 @@ type Plan struct {
 	Present client.Header
 	// Put, Delete, Same and Leased are the numbers of keys of each Kind.
 	Put, Delete, Same, Leased uint64
-	// Added is how many of the keys to put are not in the cluster.
-	Added uint64
+	// Added is how many of the keys to put are not in the cluster, and AddedLeased how many of those get a lease.
+	Added, AddedLeased uint64
 	// Count is the number of keys that the backup has in that range, and Expired how many of them have expired.
 	Count, Expired uint64
 	// Detached is how many of the keys to put lose the lease that they have in the cluster.
@@ -169,6 +169,9 @@ func (p *Plan) add(c change) {
 func (p *Plan) addPut(d Difference) {
 	if p.Put++; d.ModRevision == 0 {
 		p.Added++
+		if d.origin.lease != 0 || !d.Expires.IsZero() {
+			p.AddedLeased++
+		}
 	}
 	if d.hasLease && !d.KeepsLease {
 		p.Detached++

@@ -12,7 +12,7 @@ import (
 //
 // A key returns to the lease that it had then, so that the owner's renewals keep it alive. If that lease is another
 // user's, the key gets the time that the lease has left. If the lease has ended, the key counts as Leased and is not
-// changed, unless it has another lease by now. Errors: those of client.List.
+// changed. In both cases, a key that has another lease by now keeps that one. Errors: those of client.List.
 func NewRevertPlan(
 	ctx context.Context, c *client.Client, keys client.Range, revision uint64, progress func(keys uint64),
 ) (*Plan, error) {
@@ -60,10 +60,10 @@ func (r reverter) changeOf(then *Key, now *client.KeyValue) change {
 	case c.Kind != Put:
 	case isLock(then.KeyValue), hasEnded && !c.KeepsLease:
 		c.Kind = Leased
-	case c.KeepsLease:
+	case c.KeepsLease && (hasEnded || now.Lease == then.Lease):
 	case isOwn || r.ownsAll:
-		c.origin.lease = then.Lease
-	default:
+		c.origin.lease, c.KeepsLease = then.Lease, false
+	case !c.KeepsLease:
 		c.Expires = then.Expires
 	}
 	return c

@@ -122,6 +122,9 @@ func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r back
 	p := check.plan
 	keys := p.Keys
 	how := undo(env, p.Present.Revision, keys)
+	if p.AddedLeased > 0 { // a revert spares newer keys with a lease
+		how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
+	}
 	switch {
 	case r.Revision >= p.Present.Revision+revisionJump:
 		how = "The cluster had no keys before."

@@ -8,7 +8,7 @@ import (
 	"kv/client"
 )
 
-// restoreRules are the rules of a restore, a revert and an import: a key is written only while it is as it was compared.
+// restoreRules are the rules of a restore, a revert and an import: a key is written only if it is as compared.
 type restoreRules struct {
 	allOrNothing bool // a key that another client has changed fails the whole import
 }

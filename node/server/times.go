@@ -15,8 +15,9 @@ func (s *KV) RevisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (*kvv1
 		return nil, err
 	}
 	if version := s.Machine.Version(); version < kvv1.Version5 {
-		return nil, kverr.ErrUpgrading.Withf("times are recorded from cluster version %d, but the cluster has version %d",
-			kvv1.Version5, version).WithAdvice("`kv health` says what keeps the version from rising.")
+		const text = "times are recorded from cluster version %d, but the cluster has version %d"
+		return nil, kverr.ErrUpgrading.Withf(text, kvv1.Version5, version).
+			WithAdvice("`kv health` says what keeps the version from rising.")
 	}
 	end, err := s.beginScan(ctx, req)
 	if err != nil {
@@ -44,8 +45,10 @@ func (s *KV) RevisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (*kvv1
 func errUnclear(span fsm.Span) error {
 	if span.Before.Revision == 0 {
 		const roundUp = int64(time.Second - 1) // so that the named time is accepted
-		return kverr.ErrCompacted.Withf("no revision is known for that time: the recorded history begins at %s, with revision %d",
-			clockText(span.After.Time+roundUp), span.After.Revision).WithRevision(span.After.Revision)
+		const text = "no revision is known for that time: the recorded history begins at %s, with revision %d"
+		first := span.After
+		return kverr.ErrCompacted.Withf(text, clockText(first.Time+roundUp), first.Revision).
+			WithRevision(first.Revision)
 	}
 	a, b := span.Before.Revision, span.After.Revision-1
 	return kverr.ErrInvalid.Withf("that time could mean revision %d or %d, because the clocks of two leaders disagreed",

@@ -22,7 +22,8 @@ var compareCommand = &command.Command{
 	More: "Compares two keys or, with -prefix, two prefixes at one revision, line by line. JSON on one line is\n" +
 		"compared field by field. With -rev or -since, FROM is read as it was then, and TO may be left out;\n" +
 		"FROM may then be a folder, and without it all keys are compared. The exit code is 1 if anything differs.\n" +
-		"At the prompt, -since also works beyond the recorded times and on etcd, as far back as kv knows.\n\n" + timeForms,
+		"At the prompt, -since also works beyond the recorded times and on etcd, as far back as kv knows.\n\n" +
+		timeForms,
 	Example:      "compare -since 1m",
 	MoreExamples: []string{"compare config/ staging/ -prefix -limit 10", "compare greeting -rev 12"},
 	New: func(f *flag.FlagSet) command.Run {

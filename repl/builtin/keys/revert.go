@@ -35,7 +35,8 @@ var revert = &command.Command{
 				return nil, err
 			case !*prefix && flags.dryRun:
 				line := command.PasteLine(env.LineStart, []string{"compare", args[0]}, []string{"-rev", args[1]})
-				return nil, kverr.Advise(command.Misuse("-dry-run needs -prefix"), "`"+line+"` shows how one key has changed.")
+				return nil, kverr.Advise(command.Misuse("-dry-run needs -prefix"),
+					"`"+line+"` shows how one key has changed.")
 			case !*prefix:
 				return revertKey(ctx, env, args[0], to, flags.yes)
 			}

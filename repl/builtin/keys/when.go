@@ -27,8 +27,8 @@ type when struct {
 func (w when) isRelative() bool { return w.at == time.Time{} }
 
 // timeForms is the part of a help text that says how a time is written.
-const timeForms = "A time can stand for REV: 10m for ten minutes ago, 10:30 for today, or 2027-01-05T10:30. It is local\n" +
-	"time, unless it ends with a zone such as Z or +01:00."
+const timeForms = "A time can stand for REV: 10m for ten minutes ago, 10:30 for today, or 2027-01-05T10:30. " +
+	"It is local\ntime, unless it ends with a zone such as Z or +01:00."
 
 // parseWhen reads a revision or a time.
 func parseWhen(text string) (when, error) {
@@ -139,7 +139,8 @@ func revisionSince(ctx context.Context, env *command.Env, w when) (uint64, error
 		env.Note("The history does not reach that far back: these are the changes after revision %d.", first)
 		return first, nil
 	case seen.Time.After(at):
-		env.Note("This prompt has known the cluster only for %s: these are the changes after revision %d.", age, seen.Revision)
+		env.Note("This prompt has known the cluster only for %s: these are the changes after revision %d.",
+			age, seen.Revision)
 	default:
 		env.Note("These are the changes after revision %d, which this prompt saw %s ago.", seen.Revision, age)
 	}

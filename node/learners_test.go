@@ -134,7 +134,10 @@ func TestTroubledLearnersDelayNothing(t *testing.T) {
 			t.Parallel()
 			testsched.Virtual(t, func(t *testing.T) {
 				ctx := testContext(t)
-				c, cl := withLearners(ctx, t, func(cfg *node.Config) { cfg.SnapshotBytes = 16 << 10 }, "n4", "n5")
+				// The leader keeps as much log for a member as two snapshots have, so those must stay small.
+				small := func(cfg *node.Config) { cfg.SnapshotBytes, cfg.HistoryRevisions = 16<<10, 5 }
+				c, cl := withLearners(ctx, t, small, "n4", "n5")
+				must(cl.Put(ctx, "k", nil)) // the client finds the leader
 				for _, learner := range []string{"n4", "n5"} {
 					if f.Node = learner; f.Kind == fault.Delay {
 						f.Node, f.To = "", learner

@@ -85,17 +85,17 @@ func knows(l *kvv1.Lineage, id string) bool {
 func missesChange(l, other *kvv1.Lineage) bool {
 	isFurther := func(m *kvv1.LineageMember) bool {
 		own := find(l.GetMembers(), m.GetId())
-		return !knows(l, m.GetId()) || (own != nil && voteChanges(m) > voteChanges(own))
+		return !knows(l, m.GetId()) || (own != nil && hasLaterRole(m, own))
 	}
 	return slices.ContainsFunc(other.GetMembers(), isFurther) || hasFormerOf(l, other)
 }
 
-// voteChanges returns how often a member has got or lost its vote. Each member begins without one.
-func voteChanges(m *kvv1.LineageMember) uint32 {
-	if m.GetVoter() {
-		return 2*m.GetDemotions() + 1
+// hasLaterRole reports whether a has a demotion or a promotion that b, a record of the same member, lacks.
+func hasLaterRole(a, b *kvv1.LineageMember) bool {
+	if a.GetDemotedIndex() != b.GetDemotedIndex() {
+		return a.GetDemotedIndex() > b.GetDemotedIndex()
 	}
-	return 2 * m.GetDemotions()
+	return a.GetVoter() && !b.GetVoter()
 }
 
 // hasFormerOf reports whether l has a member that other has removed.

@@ -203,6 +203,46 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// logOf returns a log of configurations, each as in side.
+func logOf(configurations ...string) (log []logEntry) {
+	for i, text := range configurations {
+		log = append(log, logEntry{Entry{Index: uint64(i + 1), Term: 1}, strings.Fields(text)})
+	}
+	return log
+}
+
+// histories returns the lineage of each member that has a whole log. It may have got any part of the log as a snapshot,
+// from a leader that had any part of the rest.
+func histories(log []logEntry) (all []*kvv1.Lineage) {
+	all = append(all, replay(NewRecord(new(kvv1.Lineage)), log))
+	for snapshot, e := range log {
+		for leaderHas := snapshot + 1; leaderHas <= len(log); leaderHas++ {
+			record := NewRecord(new(kvv1.Lineage))
+			record.Install(e.Entry, configuration(e.members), replay(NewRecord(new(kvv1.Lineage)), log[:leaderHas]))
+			all = append(all, replay(record, log))
+		}
+	}
+	return all
+}
+
+// n2 gets and loses its vote three times. An old copy of n1 stops if it has other voters, even though it leads.
+func TestCopyFromBeforeAChangeOfAVoteStops(t *testing.T) {
+	log := logOf("n1", "n1 n2?", "n1 n2", "n1 n2?", "n1 n2", "n1 n2?", "n1 n2", "n1 n2?")
+	for copied := 2; copied < len(log); copied++ {
+		for now := copied + 1; now <= len(log); now += 2 {
+			for _, old := range histories(log[:copied]) {
+				for _, current := range histories(log[:now]) {
+					n1, n2 := &kvv1.LogSummary{Member: "n1", Lineage: old}, &kvv1.LogSummary{Member: "n2", Lineage: current}
+					ofCopy, ofOther := Judge(n1, n2, Fork{}, false), Judge(n2, n1, Fork{}, true)
+					if ofCopy != LostChange || ofOther != GoesOn {
+						t.Fatalf("the copy %v has verdict %d, and %v has verdict %d", old, ofCopy, current, ofOther)
+					}
+				}
+			}
+		}
+	}
+}
+
 // Our log has the entries 1 to 10 of term 3. After a snapshot, another member may know the term of only one entry.
 func TestOneEntryCanProveAFork(t *testing.T) {
 	ours := side("n1|n1|").Lineage

@@ -92,12 +92,9 @@ func (r *Record) Install(e Entry, members []*kvv1.LineageMember, leaders *kvv1.L
 		l.Predecessors = leaders.GetPredecessors()
 	}
 	configure(l, e, members)
-	for _, m := range l.Members { // a snapshot does not count demotions, and the leader's lineage may be further
-		if known := find(leaders.GetMembers(), m.GetId()); known != nil {
-			m.Demotions = known.GetDemotions()
-			if m.GetVoter() && !known.GetVoter() {
-				m.Demotions = max(m.Demotions, 1) - 1
-			}
+	for _, m := range l.Members { // a snapshot names no demotion; a later one arrives with the log
+		if known := find(leaders.GetMembers(), m.GetId()); known != nil && known.GetDemotedIndex() <= e.Index {
+			m.DemotedIndex = known.GetDemotedIndex()
 		}
 	}
 }
@@ -122,9 +119,9 @@ func configure(l *kvv1.Lineage, e Entry, members []*kvv1.LineageMember) {
 			m.Voter, m.RemovedIndex, m.RemovedAt = false, e.Index, e.AppendedAt
 			l.Former = append(l.Former, m)
 		case m.GetVoter() && !now.GetVoter():
-			now.Demotions = m.GetDemotions() + 1
+			now.DemotedIndex = e.Index
 		default:
-			now.Demotions = m.GetDemotions()
+			now.DemotedIndex = m.GetDemotedIndex()
 		}
 	}
 	l.Members = members

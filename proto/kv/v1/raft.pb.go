@@ -1812,8 +1812,8 @@ type LineageMember struct {
 	// For a former member, the index and the Entry.appended_at of the first configuration without it.
 	RemovedIndex uint64 `protobuf:"varint,4,opt,name=removed_index,json=removedIndex,proto3" json:"removed_index,omitempty"`
 	RemovedAt    int64  `protobuf:"varint,5,opt,name=removed_at,json=removedAt,proto3" json:"removed_at,omitempty"`
-	// How often it has lost its vote and stayed a member.
-	Demotions     uint32 `protobuf:"varint,6,opt,name=demotions,proto3" json:"demotions,omitempty"`
+	// The index of the last configuration in which it has lost its vote and stayed a member; 0 for none.
+	DemotedIndex  uint64 `protobuf:"varint,6,opt,name=demoted_index,json=demotedIndex,proto3" json:"demoted_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1883,9 +1883,9 @@ func (x *LineageMember) GetRemovedAt() int64 {
 	return 0
 }
 
-func (x *LineageMember) GetDemotions() uint32 {
+func (x *LineageMember) GetDemotedIndex() uint64 {
 	if x != nil {
-		return x.Demotions
+		return x.DemotedIndex
 	}
 	return 0
 }
@@ -2268,15 +2268,15 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"firstIndex\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x19\n" +
-	"\bbegan_at\x18\x04 \x01(\x03R\abeganAt\"\xb1\x01\n" +
+	"\bbegan_at\x18\x04 \x01(\x03R\abeganAt\"\xb8\x01\n" +
 	"\rLineageMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05voter\x18\x03 \x01(\bR\x05voter\x12#\n" +
 	"\rremoved_index\x18\x04 \x01(\x04R\fremovedIndex\x12\x1d\n" +
 	"\n" +
-	"removed_at\x18\x05 \x01(\x03R\tremovedAt\x12\x1c\n" +
-	"\tdemotions\x18\x06 \x01(\rR\tdemotions\"~\n" +
+	"removed_at\x18\x05 \x01(\x03R\tremovedAt\x12#\n" +
+	"\rdemoted_index\x18\x06 \x01(\x04R\fdemotedIndex\"~\n" +
 	"\vPredecessor\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1a\n" +

@@ -8,8 +8,8 @@ import (
 )
 
 // Replace is Add for a node without a cluster. If a member has its name and is gone, that one is removed first. The node is
-// another incarnation, and begins as a learner. It stays one if that member was a permanent learner, whatever it asks
-// for. confirm returns an error unless the node answers at the address in its row. Errors: those of confirm, Remove and Add.
+// another incarnation, and begins as a learner. It gets the role of that member, whatever it asks for. confirm returns an
+// error unless the node answers at the address in its row. Errors: those of confirm, Remove and Add.
 func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm func() error) (*kvv1.JoinResponse, error) {
 	row := req.GetMember()
 	if err := validRow(row); err != nil {
@@ -18,10 +18,7 @@ func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm fu
 	if err := confirm(); err != nil { // not under the lock, which promotions need
 		return nil, err
 	}
-	if _, isKnown := m.Machine.Member(row.GetName()); isKnown {
-		req = &kvv1.JoinRequest{Member: row}
-	}
-	if err := m.removePredecessor(ctx, row, confirm); err != nil {
+	if err := m.removePredecessor(ctx, req, confirm); err != nil {
 		return nil, err
 	}
 	return m.Add(ctx, req, func() error { return nil })
@@ -29,7 +26,8 @@ func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm fu
 
 // removePredecessor removes the member with the name of a node, if there is one. Silence does not show that a voter is gone,
 // as it may be cut off. That another incarnation answers at its address does.
-func (m *Manager) removePredecessor(ctx context.Context, row *kvv1.Member, confirm func() error) error {
+func (m *Manager) removePredecessor(ctx context.Context, req *kvv1.JoinRequest, confirm func() error) error {
+	row := req.GetMember()
 	m.changes.Lock()
 	defer m.changes.Unlock()
 	if err := m.Consensus.ConfirmLeader(ctx); err != nil {
@@ -54,24 +52,26 @@ func (m *Manager) removePredecessor(ctx context.Context, row *kvv1.Member, confi
 		return err
 	}
 	m.Logger.Warn("replacing a member that has returned without its data", "member", row.GetName(), "address", row.GetKvAddress())
-	if err := m.makeRoom(ctx, old, row); err != nil {
+	if err := m.makeRoom(ctx, old, req); err != nil {
 		return err
 	}
 	m.replacements.Add(1)
 	return nil
 }
 
-// makeRoom removes a member in favor of its successor. The successor of a permanent learner gets its row in the same
-// step, because a failure between two steps would lose the mark. m.changes is held.
-func (m *Manager) makeRoom(ctx context.Context, old, successor *kvv1.Member) error {
-	if !old.GetStaysLearner() {
+// makeRoom removes a member in favor of its successor. If the member is a permanent learner, or the successor asks to
+// be one, the successor gets its row in the same step: a failure between two steps would lose the member's role.
+// m.changes is held.
+func (m *Manager) makeRoom(ctx context.Context, old *kvv1.Member, successor *kvv1.JoinRequest) error {
+	if !old.GetStaysLearner() && !successor.GetLearner() {
 		_, err := m.remove(ctx, old.GetName())
 		return err
 	}
-	if err := m.checkLossOfVote(ctx, old, "remove"); err != nil { // its demotion may be incomplete
+	if err := m.checkLossOfVote(ctx, old, "remove"); err != nil {
 		return err
 	}
-	if err := m.writeRow(ctx, marked(successor, true), old.GetIncarnation()); err != nil {
+	row := marked(successor.GetMember(), old.GetStaysLearner())
+	if err := m.writeRow(ctx, row, old.GetIncarnation()); err != nil {
 		return err
 	}
 	return m.dismiss(serverOf(old), kvv1.Event_CAUSE_REQUESTED)

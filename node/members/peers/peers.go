@@ -42,10 +42,10 @@ type Peers struct {
 	Logger          *slog.Logger
 }
 
-// CheckNewcomer returns an error if a node without a cluster must not start with its list. `kv init` makes all peers
-// voters, and the new cluster would wait for the learner's vote.
-func (p *Peers) CheckNewcomer() error {
-	if own := canonical(p.Self.GetKvAddress()); p.Learner && slices.Contains(p.List, own) {
+// CheckNewcomer returns an error if a node without a cluster must not start with its list and the client address that
+// it advertises. `kv init` makes all peers voters, and the new cluster would wait for the learner's vote.
+func (p *Peers) CheckNewcomer(address string) error {
+	if own := canonical(address); p.Learner && slices.Contains(p.List, own) {
 		return kverr.ErrInvalid.Withf("a learner is not one of its peers: take its address %s out of -peers", own)
 	}
 	return nil

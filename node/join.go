@@ -194,8 +194,11 @@ func (n *Node) awaitFounders(m *member) {
 // waits for its cluster first. Errors: ErrWaiting, and that of ctx.
 func (n *Node) AwaitVoter(ctx context.Context) error { return n.awaitMember(ctx, (*member).votes) }
 
-// AwaitRole is AwaitVoter, but also returns when the node knows that it stays a learner.
-func (n *Node) AwaitRole(ctx context.Context) error { return n.awaitMember(ctx, (*member).hasRole) }
+// AwaitRole is AwaitVoter, but also returns when the node knows that it stays a learner. A member that restarts with
+// Config.Learner does not wait, because without a leader it may not find its role in its log.
+func (n *Node) AwaitRole(ctx context.Context) error {
+	return n.awaitMember(ctx, func(m *member) bool { return m.hasRole() || (n.cfg.Learner && m.lastIndexAtStart > 0) })
+}
 
 // StaysLearner reports whether the node is a permanent learner, as far as it has applied its log.
 func (n *Node) StaysLearner() bool {

@@ -265,6 +265,20 @@ func TestRecoveredLearnerVotes(t *testing.T) {
 	})
 }
 
+// Without a leader the learner applies no entry, so it does not see its mark. `kv node` must announce it all the same.
+func TestRestartedLearnerAwaitsNoLeader(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		c, cl := withLearners(ctx, t, func(cfg *node.Config) { cfg.Learner = cfg.Name == "n4" }, "n4")
+		must(cl.Put(ctx, "k", nil))
+		succeeds(t, errors.Join(c.Kill(ctx, "n1"), c.Kill(ctx, "n2"), c.Kill(ctx, "n4"), c.Start(ctx, "n4")))
+		soon, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		succeeds(t, c.Node("n4").AwaitRole(soon))
+	})
+}
+
 func TestPlaygroundWithALearnerOpensAgain(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -180,8 +180,8 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 	if err != nil {
 		return err
 	}
-	advice := "if the two are a majority, start this one with kv node; " +
-		"otherwise stop it, and recover the one with the newer log"
+	advice := "if a majority of the voters is left, start this one with kv node; " +
+		"otherwise stop that member, and recover the one with the newer log"
 	if r.Lost != nil {
 		advice = "start all other voters, and replace this damaged member; only if a majority is lost for good, " +
 			"stop them all, and recover the one with the newest log; see " + recoveryPage

@@ -77,7 +77,7 @@ func TestTokenAdmitsOneOfTwoCallersThatOverlap(t *testing.T) {
 	}
 
 	s = newService(t)
-	s.Join = func(_ context.Context, _ *kvv1.Member, admit func() error) error { return admit() }
+	s.Join = func(_ context.Context, _ *kvv1.JoinRequest, admit func() error) error { return admit() }
 	n2 := &kvv1.Member{Name: "n2", Incarnation: pki.Fingerprint(key.Public())}
 	_, err = s.Enroll(ctx, &kvv1.EnrollRequest{Secret: contestedToken(t, s, ""), Csr: csr, Member: n2})
 	if !errors.Is(err, fsm.ErrTokenUsed) {
@@ -89,10 +89,11 @@ func TestTokenAdmitsOneOfTwoCallersThatOverlap(t *testing.T) {
 // would refuse a leader of 0.4.0.
 func TestEnrollNamesTheReleaseThatTheLeaderRuns(t *testing.T) {
 	ctx, s, key := t.Context(), newService(t), pki.NewKey()
-	s.Join = func(ctx context.Context, row *kvv1.Member, _ func() error) error {
-		return s.Write(ctx, &kvv1.Command{Op: &kvv1.Command_SetMember{SetMember: &kvv1.SetMemberCommand{Member: row}}})
+	s.Join = func(ctx context.Context, req *kvv1.JoinRequest, _ func() error) error {
+		set := &kvv1.SetMemberCommand{Member: req.GetMember()}
+		return s.Write(ctx, &kvv1.Command{Op: &kvv1.Command_SetMember{SetMember: set}})
 	}
-	rowErr := s.Join(ctx, &kvv1.Member{Name: "n1", Incarnation: "i", Version: "0.4.0"}, nil)
+	rowErr := s.Join(ctx, &kvv1.JoinRequest{Member: &kvv1.Member{Name: "n1", Incarnation: "i", Version: "0.4.0"}}, nil)
 	created, err := s.CreateToken(ctx, new(kvv1.CreateTokenRequest))
 	token, invalid := pki.ParseToken(created.GetToken(), pki.Member)
 	csr, csrErr := pki.NewCSR(key)
@@ -131,7 +132,7 @@ func TestInvalidRequestsChangeNothing(t *testing.T) {
 	}
 	errAccepted := errors.New("accepted")
 	s.Write = func(context.Context, *kvv1.Command) error { return errAccepted }
-	s.Join = func(context.Context, *kvv1.Member, func() error) error { return errAccepted }
+	s.Join = func(context.Context, *kvv1.JoinRequest, func() error) error { return errAccepted }
 	add := func() error { return errAccepted }
 
 	large, unknown := &kvv1.Grants{Read: [][]byte{make([]byte, maxGrantBytes)}}, new(kvv1.Grants)

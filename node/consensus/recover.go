@@ -75,9 +75,8 @@ func (s *Survivor) Predecessors(clusterID string) []*kvv1.Predecessor {
 
 // Recover makes the member with an ID the only one of a new cluster. It applies commands to State
 // that name the cluster, let its revision jump, remove the other members and clear the mark of a learner,
-// and stores State as a
-// snapshot with a configuration of one voter. The cluster gets the newest version, whose format the
-// data directory must have. Recover may be repeated after a crash.
+// and stores State as a snapshot with a configuration of one voter. The cluster gets the newest version,
+// whose format the data directory must have. Recover may be repeated after a crash.
 //
 // The jump depends on the clock, which no log entry can express (see fsm.Machine.SkipRevisions), so
 // no member may replay the old log. The snapshot ends after the log does, so it replaces the whole

@@ -99,6 +99,14 @@ func (echo) RemoveMember(context.Context, *kvv1.RemoveMemberRequest) (*kvv1.Remo
 	return named[kvv1.RemoveMemberResponse]("RemoveMember")
 }
 
+func (echo) PromoteMember(context.Context, *kvv1.PromoteMemberRequest) (*kvv1.PromoteMemberResponse, error) {
+	return named[kvv1.PromoteMemberResponse]("PromoteMember")
+}
+
+func (echo) DemoteMember(context.Context, *kvv1.DemoteMemberRequest) (*kvv1.DemoteMemberResponse, error) {
+	return named[kvv1.DemoteMemberResponse]("DemoteMember")
+}
+
 func (echo) TransferLeadership(context.Context, *kvv1.TransferLeadershipRequest) (*kvv1.TransferLeadershipResponse, error) {
 	return named[kvv1.TransferLeadershipResponse]("TransferLeadership")
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -196,6 +197,35 @@ func TestPromoteAndDemote(t *testing.T) {
 		fails(t, "demote the only voter", errorOf(cl.DemoteMember(ctx, "n4")), kverr.ErrUnsafeRemoval)
 		fails(t, "remove the only voter", errorOf(cl.RemoveMember(ctx, "n4")), kverr.ErrUnsafeRemoval)
 		expectVoters(ctx, t, cl, "n4")
+	})
+}
+
+// Each member asks for the demotion of each voter, all at once.
+func TestSimultaneousDemotionsLeaveAVoter(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		c, cl := withLearners(ctx, t, nil, "n4")
+		voters := []string{"n1", "n2", "n3"}
+		var calls sync.WaitGroup
+		var demoted sync.Map
+		for _, at := range []string{"n1", "n2", "n3", "n4"} {
+			member := api(t, c.Node(at))
+			for _, name := range voters {
+				calls.Go(func() {
+					if _, err := member.DemoteMember(ctx, &kvv1.DemoteMemberRequest{Name: name}); err == nil {
+						demoted.Store(name, true)
+					}
+				})
+			}
+		}
+		calls.Wait()
+		must(cl.Put(ctx, "k", nil))
+		for _, name := range must(cl.Members(ctx)).Voters() {
+			if _, wasDemoted := demoted.Load(name); wasDemoted || !slices.Contains(voters, name) {
+				t.Errorf("%s votes", name)
+			}
+		}
 	})
 }
 

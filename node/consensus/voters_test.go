@@ -21,10 +21,10 @@ func TestMajorityNeverComesToDependOnAMemberThatStoresNothing(t *testing.T) {
 		}
 		time.Sleep(2 * m.cfg.HeartbeatTimeout) // their last entries are no longer recent
 
-		if err := m.CheckRemoval(t.Context(), "n2@1"); !errors.Is(err, kverr.ErrUnsafeRemoval) {
+		if err := m.CheckRemoval(t.Context(), "n2@1", "remove"); !errors.Is(err, kverr.ErrUnsafeRemoval) {
 			t.Errorf("without n2 no majority stores entries, but the check of its removal returns %v", err)
 		}
-		must(t, m.CheckRemoval(t.Context(), "n3@1"))
+		must(t, m.CheckRemoval(t.Context(), "n3@1", "remove"))
 		defer time.AfterFunc(time.Second, m.Close).Stop() // ends the wait for a promotion that cannot be committed
 		if err := m.Promote("n4@1"); !errors.Is(err, kverr.ErrNodeUnreachable) {
 			t.Errorf("n4 stores no entries, but its promotion was not refused: %v", err)

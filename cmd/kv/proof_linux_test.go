@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -233,10 +234,20 @@ func TestProofWatchAsProcess1(t *testing.T) {
 			kill $(cat child) || exit 9
 			while [ -e /proc/$(cat child) ] || [ -e /proc/$(cat orphan) ]; do sleep 0.02; done
 		fi`)
-	cmd.Path, err = exec.LookPath("unshare")
+	unshare, err := exec.LookPath("unshare")
 	must(t, err)
-	cmd.Args = append([]string{"unshare", "-rpf", "--mount-proc", "--kill-child"}, cmd.Args...)
+	asProcess1 := []string{"unshare", "-rpf", "--mount-proc", "--kill-child"}
+	cmd.Path, cmd.Args = unshare, slices.Concat(asProcess1, cmd.Args)
 	finish(t, cmd).expect(t, 0)
+
+	// The kernel kills a live orphan when process 1 ends. Only kv sends it SIGTERM before.
+	ended := filepath.Join(t.TempDir(), "ended")
+	cmd = kvCommand(t, nil, "watch", "first/", "-addr", sharedCluster(t), "-from-rev", fmt.Sprint(first.Revision),
+		"-count", "1", "-run", `(sh -c 'trap "echo >$0; exit" TERM; sleep 600 & wait' `+ended+` &)`)
+	cmd.Path, cmd.Args = unshare, slices.Concat(asProcess1, cmd.Args)
+	finish(t, cmd).expect(t, 1, "kv had to end", "sleep")
+	_, err = os.Stat(ended)
+	must(t, err)
 }
 
 // TestProofReplacedSecuredCluster: the new cluster has another CA, so the holder cannot even learn its ID.

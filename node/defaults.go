@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/safefile"
 	"kv/node/diag"
 	"kv/node/fsm"
 	"kv/node/members"
@@ -124,7 +125,8 @@ func (c Config) validate() error {
 		return fmt.Errorf("the history limits must not be negative: %d changes, %s", c.HistoryRevisions, c.HistoryAge)
 	}
 	if l := c.Limits; int64(l.MaxKeyBytes)+int64(l.MaxValueBytes) > fsm.MaxItemBytes {
-		return fmt.Errorf("-max-key-bytes (%d) and -max-value-bytes (%d) must not exceed %d together", l.MaxKeyBytes, l.MaxValueBytes, fsm.MaxItemBytes)
+		return safefile.OverLimit("-max-key-bytes (%d) and -max-value-bytes (%d) must not exceed %d together",
+			l.MaxKeyBytes, l.MaxValueBytes, fsm.MaxItemBytes)
 	}
 	if n := c.Limits.MaxTxnBytes; n > maxLimits.MaxTxnBytes {
 		return fmt.Errorf("the limit for transactions is %d bytes, but must not exceed %d", n, maxLimits.MaxTxnBytes)

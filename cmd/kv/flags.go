@@ -14,13 +14,7 @@ import (
 )
 
 // count reads a number that is not negative.
-func count(text string) (int, error) {
-	n, err := strconv.ParseUint(text, 10, 31)
-	if err != nil {
-		return 0, errors.New("not a whole number")
-	}
-	return int(n), nil
-}
+var count = command.Between(0, math.MaxInt32)
 
 // number reads a number that is not negative.
 func number(text string) (float64, error) {
@@ -46,14 +40,14 @@ func metricsAddress(text string) (string, error) {
 	return net.JoinHostPort(cmp.Or(host, node.DefaultHost), number), nil
 }
 
-// leastHeartbeat is what a busy machine can keep.
-const leastHeartbeat = 100 * time.Millisecond
+// leastHeartbeat is what a busy machine can keep. Multiples of mostHeartbeat, the other timeouts, do not overflow.
+const leastHeartbeat, mostHeartbeat = 100 * time.Millisecond, 24 * time.Hour
 
 // heartbeat reads how long a follower waits for its leader.
 func heartbeat(text string) (time.Duration, error) {
 	d, err := command.Duration(text)
-	if err == nil && d < leastHeartbeat {
-		err = fmt.Errorf("less than %s", leastHeartbeat)
+	if err == nil && (d < leastHeartbeat || d > mostHeartbeat) {
+		err = fmt.Errorf("less than %s, or more than %.0fh", leastHeartbeat, mostHeartbeat.Hours())
 	}
 	return d, err
 }

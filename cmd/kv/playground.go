@@ -44,7 +44,8 @@ type playgroundFlags struct {
 func (p *playgroundFlags) define(f *flag.FlagSet) {
 	p.shellFlags.define(f)
 	p.testFlags.define(f)
-	command.Value(f, &p.cfg.Nodes, "nodes", fmt.Sprintf("start `N` nodes, 1 to %d (default 3)", playground.MaxNodes), count)
+	command.Value(f, &p.cfg.Nodes, "nodes", fmt.Sprintf("start `N` nodes, 1 to %d (default 3)", playground.MaxNodes),
+		command.UpTo(playground.MaxNodes))
 	f.BoolVar(&p.cfg.FreePorts, "free-ports", false, "use any free ports instead of those from 8080 and 9090 up")
 	f.StringVar(&p.cfg.Dir, "data", "", "keep the data in `DIRECTORY` (default: a temporary one, deleted on exit)")
 	command.Value(f, &p.cfg.Seed, "seed", "use the random seed `N`; the same seed gives the same faults", command.Uint)

@@ -110,19 +110,38 @@ func TestBackup(t *testing.T) {
 func TestOddArguments(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"completion words":            `unknown shell "words"`,
-		"-addr":                       "-addr needs a value",
-		"get a -color blue":           "not one of auto, always, never",
-		"repl -echo blue":             "not one of auto, always, never",
-		"node -heartbeat-timeout 1ns": "less than 100ms",
-		"node -join-timeout -1s":      "not a duration",
-		"bench -timeout -1s":          "not a duration",
+		"completion words":             `unknown shell "words"`,
+		"-addr":                        "-addr needs a value",
+		"get a -color blue":            "not one of auto, always, never",
+		"repl -echo blue":              "not one of auto, always, never",
+		"node -heartbeat-timeout 1ns":  "less than 100ms",
+		"node -heartbeat-timeout 25h":  "more than 24h",
+		"node -quota-bytes 1024TiB":    "below 1024TiB",
+		"node -max-txn-ops 9999999999": "from 0 to 2147483647",
+		"playground -nodes 10":         "from 1 to 9",
+		"node -join-timeout -1s":       "not a duration",
+		"bench -timeout -1s":           "not a duration",
 	} {
 		call(t, "", strings.Fields(line)...).expect(t, 2, want)
 	}
 	// A value cannot come from standard input if the commands do: the put would store what the shell has
 	// not read ahead.
 	call(t, "put odd before\nput odd -\n", "repl", sharedCluster(t)).expect(t, 1, "line 2: error: `-` stands for standard input")
+}
+
+func TestFileBeyondItsLimit(t *testing.T) {
+	t.Parallel()
+	addr, file := sharedCluster(t), filepath.Join(t.TempDir(), "large")
+	must(t, os.WriteFile(file, []byte(strings.Repeat("x", 16<<20+1)), 0o600))
+	for want, args := range map[string][]string{
+		"the value is larger than": {"put", "large", "-file", file, "-addr", addr},
+		"read the CA certificates": {"get", "large", "-cacert", file, "-addr", addr},
+		"read the secret":          {"init", addr, "-secret", file},
+		"YAML is limited to 4 MiB": {"import", file, "-format", "yaml", "-addr", addr},
+		"the limit for a lesson":   {"playground", "-free-ports", "-nodes", "1", "-c", "learn '" + file + "'"},
+	} {
+		call(t, "", args...).expect(t, 2, want)
+	}
 }
 
 func TestHelp(t *testing.T) {

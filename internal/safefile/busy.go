@@ -31,11 +31,17 @@ func retry(call func() error, isBusy func(error) bool) error {
 // maxFileBytes is the largest value of any cluster, and far more than a bundle of all public CAs has.
 const maxFileBytes = 16 << 20
 
+// LimitError refuses an input that is beyond a limit, and names that limit. kv exits with code 2 for it.
+type LimitError struct{ error }
+
+// OverLimit returns a LimitError.
+func OverLimit(format string, args ...any) error { return LimitError{fmt.Errorf(format, args...)} }
+
 // ReadAll reads a file, a pipe or a device to its end. It refuses one with more than 16 MiB, which may have no end.
 func ReadAll(r io.Reader, name string) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxFileBytes+1))
 	if len(data) > maxFileBytes {
-		return nil, fmt.Errorf("%s is larger than the limit of %d MiB", name, maxFileBytes>>20)
+		return nil, OverLimit("%s is larger than the limit of %d MiB", name, maxFileBytes>>20)
 	}
 	return data, err
 }

@@ -36,15 +36,24 @@ func (l *lines) Transform(dst, src []byte, atEOF bool) (written, read int, err e
 			dst[written] = '\n'
 			written, read, l.inLine = written+1, read+1, false
 		default:
-			if end := bytes.IndexAny(rest[1:], "\r\n"); end >= 0 {
-				rest = rest[:1+end]
-			}
-			n := copy(dst[written:], rest)
+			n := copy(dst[written:], rest[:1+l.unchanged(rest[1:])])
 			l.followQuotes(rest[:n])
-			written, read, l.inLine = written+n, read+n, true
+			written, read, l.inLine = written+n, read+n, rest[n-1] != '\n'
 		}
 	}
 	return written, read, nil
+}
+
+// unchanged returns how many bytes at the beginning of a text can be copied as they are. After the first line, these
+// may be many lines.
+func (l *lines) unchanged(text []byte) int {
+	end := "\n"
+	if l.known {
+		end += ByteOrderMark[:1]
+	}
+	text, _, _ = bytes.Cut(text, []byte("\r"))
+	text, _, _ = bytes.Cut(text, []byte(end))
+	return len(text)
 }
 
 // atEnd reports whether a line ends with the first byte of rest. In the first line, a CR within quotes is taken for a

@@ -72,11 +72,14 @@ func Uint[N ~uint64](text string) (N, error) {
 }
 
 // UpTo returns a function that parses a whole number from 1 to most.
-func UpTo(most int) func(text string) (int, error) {
+func UpTo(most int) func(text string) (int, error) { return Between(1, most) }
+
+// Between returns a function that parses a whole number from least to most.
+func Between(least, most int) func(text string) (int, error) {
 	return func(text string) (int, error) {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > most {
-			return 0, fmt.Errorf("not a whole number from 1 to %d", most)
+		if err != nil || n < least || n > most {
+			return 0, fmt.Errorf("not a whole number from %d to %d", least, most)
 		}
 		return n, nil
 	}
@@ -111,8 +114,8 @@ func Size[N int | int64 | uint64](text string) (N, error) {
 		}
 	}
 	n, err := strconv.ParseUint(number, 10, 63)
-	if err != nil || bits.Len64(n)+shift > 63 {
-		return 0, errors.New("not a size such as 65536, 64KiB, 8MiB or 2GiB")
+	if err != nil || bits.Len64(n)+shift > 50 { // far from an overflow, also in a sum
+		return 0, errors.New("not a size such as 65536, 64KiB, 8MiB or 2GiB, below 1024TiB")
 	}
 	return N(n << shift), nil
 }

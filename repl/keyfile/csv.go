@@ -176,7 +176,7 @@ func (h *header) rows(s *source, row func(s *source, line int, cells []string) e
 		line, _ := rows.FieldPos(0)
 		line += h.line - 1
 		if !first && !h.isListing() {
-			err = remarks.check(line, cells, l.pending)
+			err = remarks.check(line, cells, l.pending.Bytes())
 		}
 		l.at(rows.InputOffset())
 		if err == nil && !first && !allBlank(cells) {
@@ -216,7 +216,7 @@ func (c *cellCounter) Read(p []byte) (int, error) {
 			c.separators = 0
 		case b == c.separator:
 			if c.separators++; c.separators == maxCells {
-				c.err = errorAt(c.line, "the row has more than %d cells", maxCells)
+				c.err = limitAt(c.line, "the row has more than %d cells", maxCells)
 				return i, c.err
 			}
 		}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"kv/internal/safefile"
 )
 
 // ReadFolder yields each file in and below a folder: its path is the key, and its bytes are the value. Hidden and special
@@ -56,7 +58,8 @@ func (f *folderReader) entry(name string, linked bool) error {
 	}
 	switch {
 	case f.linked > maxAliased || f.linkedBytes > maxAliasedBytes:
-		return fmt.Errorf("%q: the links lead to more than %d files or %d MiB", name, maxAliased, maxAliasedBytes>>20)
+		return safefile.OverLimit("%q: the links lead to more than %d files or %d MiB",
+			name, maxAliased, maxAliasedBytes>>20)
 	case info.IsDir():
 		return f.folder(name, info, linked)
 	case info.Mode().IsRegular():
@@ -71,7 +74,7 @@ func (f *folderReader) folder(name string, info fs.FileInfo, linked bool) error 
 	case slices.ContainsFunc(f.open, func(above fs.FileInfo) bool { return os.SameFile(above, info) }):
 		return fmt.Errorf("%q is a link to a folder above it, so the keys would never end; remove the link", name)
 	case len(f.open) == maxDepth:
-		return fmt.Errorf("%q: the nesting is deeper than %d levels", name, maxDepth)
+		return safefile.OverLimit("%q: the nesting is deeper than %d levels", name, maxDepth)
 	}
 	entries, err := fs.ReadDir(f.files, name)
 	if err != nil {
@@ -109,7 +112,7 @@ func (f *folderReader) file(name string) error {
 	case err != nil:
 		return f.explain(name, err)
 	case len(name)+len(value) > maxValue:
-		return fmt.Errorf("%q is larger than %d MiB, more than a cluster can store", name, maxValue>>20)
+		return safefile.OverLimit("%q is larger than %d MiB, more than a cluster can store", name, maxValue>>20)
 	}
 	return f.emit(0, name, value)
 }

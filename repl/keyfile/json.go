@@ -80,7 +80,7 @@ func (j *jsonReader) explain(err error) error {
 		return err
 	}
 	line := j.lines.at(wrong.ByteOffset)
-	switch rest := bytes.TrimSpace(j.lines.pending); {
+	switch rest := bytes.TrimSpace(j.lines.pending.Bytes()); {
 	case errors.Is(err, jsontext.ErrDuplicateName):
 		return errorAt(line, "duplicate name %.100q", wrong.JSONPointer.LastToken())
 	case errors.Is(err, io.ErrUnexpectedEOF):

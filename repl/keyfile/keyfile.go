@@ -18,6 +18,7 @@ import (
 	"unicode/utf8"
 
 	"kv/client/backup"
+	"kv/internal/safefile"
 	"kv/internal/textfile"
 )
 
@@ -25,8 +26,11 @@ import (
 const (
 	// maxValue is the largest value that any cluster stores.
 	maxValue = 16 << 20
-	// maxRecord bounds the text of one key and its value, in which an escape takes up to six bytes.
-	maxRecord = 100 << 20
+	// maxRecord bounds the text of one key and its value, in which hexadecimal digits and doubled quotes take two bytes
+	// for one. An escape takes up to six, so each backslash allows five more, up to maxEscaped.
+	maxRecord, maxEscaped = 33 << 20, 100 << 20
+	// maxLines bounds the lines of that text, because the parsers take time for each line, however short it is.
+	maxLines = 5_000_000
 	// maxCells bounds the cells in a row of CSV. Each takes some 40 bytes of memory, even if it is empty.
 	maxCells = 100_000
 	// maxDepth bounds the nesting of objects, lists and folders.
@@ -94,7 +98,7 @@ var errStopped = errors.New("the caller wants no more keys")
 // Read yields the keys of a file in its order. note gets remarks about the file, each once.
 func Read(r io.Reader, o Options, note func(text string)) Records {
 	return collect(note, func(s *source) error {
-		file := bufio.NewReader(r)
+		file := bufio.NewReaderSize(r, headBytes)
 		signature, err := file.Peek(signatureBytes)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
@@ -118,7 +122,8 @@ func collect(note func(text string), read func(s *source) error) Records {
 		s := &source{note: once(note)}
 		s.emit = func(line int, key string, value []byte) error {
 			if len(key)+len(value) > maxValue {
-				return errorAt(line, "the key and its value are larger than %d MiB, more than a cluster can store", maxValue>>20)
+				return limitAt(line, "the key and its value are larger than %d MiB, more than a cluster can store",
+					maxValue>>20)
 			}
 			if s.hasMark && strings.Contains(key, textfile.ByteOrderMark) {
 				return errMark(line)
@@ -207,7 +212,7 @@ func (s *source) whole(title string) ([]byte, error) {
 }
 
 func errTooLarge(title string) error {
-	return fmt.Errorf("%s is limited to %d MiB; JSON, JSON Lines and CSV have no limit", title, maxWhole>>20)
+	return safefile.OverLimit("%s is limited to %d MiB; JSON, JSON Lines and CSV have no limit", title, maxWhole>>20)
 }
 
 // firstLine returns the number of the first line that is not blank.
@@ -294,6 +299,11 @@ func errorAt(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, args...))
 }
 
+// limitAt is errorAt for a file that is beyond a limit.
+func limitAt(line int, format string, args ...any) error {
+	return safefile.OverLimit("%w", errorAt(line, format, args...))
+}
+
 // enterList is called at the beginning of a list whose keys begin with path. Call leave at its end.
 func (s *source) enterList(path string) (leave func()) {
 	outer := s.list
@@ -305,9 +315,9 @@ func (s *source) enterList(path string) (leave func()) {
 func checkParent(line, depth, pathBytes int) error {
 	switch {
 	case depth > maxDepth:
-		return errorAt(line, "the nesting is deeper than %d levels", maxDepth)
+		return limitAt(line, "the nesting is deeper than %d levels", maxDepth)
 	case pathBytes > maxParent:
-		return errorAt(line, "the names above this level are longer than %d KiB together", maxParent>>10)
+		return limitAt(line, "the names above this level are longer than %d KiB together", maxParent>>10)
 	}
 	return nil
 }

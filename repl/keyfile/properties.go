@@ -20,15 +20,17 @@ const javaSpace = " \t\f"
 
 type propertiesReader struct {
 	*source
-	scanner *bufio.Scanner
-	line    int // the number of the current one
+	in   *bufio.Reader
+	rest string // what follows a CR in the text that was read
+	line int    // the number of the current one
+	read int64  // bytes
 }
 
 func readProperties(s *source) error {
-	p := &propertiesReader{source: s, scanner: bufio.NewScanner(s.in)}
-	p.scanner.Buffer(nil, maxRecord)
-	p.scanner.Split(newJavaLines())
+	l := s.newLines(1)
+	p := &propertiesReader{source: s, in: bufio.NewReader(l)}
 	for {
+		l.at(p.read)
 		text, err := p.nextLine()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -42,48 +44,22 @@ func readProperties(s *source) error {
 	}
 }
 
-// newJavaLines returns a function that splits at LF and at CR. Package textfile has made LF of CRLF.
-func newJavaLines() bufio.SplitFunc {
-	searched := 0 // a long line arrives in many parts
-	return func(data []byte, atEOF bool) (advance int, line []byte, err error) {
-		for ; searched < len(data); searched++ {
-			if data[searched] == '\n' || data[searched] == '\r' {
-				line, searched = data[:searched], 0
-				return len(line) + 1, line, nil
-			}
-		}
-		if !atEOF || len(data) == 0 {
-			return 0, nil, nil
-		}
-		searched = 0
-		return len(data), data, nil
+// nextLine returns a line without its indentation. It ends at LF or at CR; package textfile has made LF of CRLF.
+func (p *propertiesReader) nextLine() (text string, err error) {
+	if p.rest == "" {
+		p.rest, err = p.in.ReadString('\n')
+		p.read += int64(len(p.rest))
 	}
-}
-
-// nextLine returns a line without its indentation.
-func (p *propertiesReader) nextLine() (string, error) {
+	if err != nil && (p.rest == "" || !errors.Is(err, io.EOF)) {
+		return "", err
+	}
 	p.line++
-	if !p.scanner.Scan() || p.scanner.Err() != nil {
-		switch err := p.scanner.Err(); {
-		case errors.Is(err, bufio.ErrTooLong):
-			return "", errLongProperty(p.line)
-		case err != nil:
-			return "", err
-		}
-		return "", io.EOF
-	}
-	text := strings.TrimLeft(p.scanner.Text(), javaSpace)
-	switch {
-	case !utf8.ValidString(text):
-		return "", errNotUTF8(p.line, text[validPrefix([]byte(text))])
-	case strings.Contains(text, textfile.ByteOrderMark):
+	text, p.rest, _ = strings.Cut(p.rest, "\r")
+	text = strings.TrimLeft(strings.TrimSuffix(text, "\n"), javaSpace)
+	if p.hasMark && strings.Contains(text, textfile.ByteOrderMark) {
 		return "", errMark(p.line)
 	}
 	return text, nil
-}
-
-func errLongProperty(line int) error {
-	return errorAt(line, "the property is longer than %d MiB", maxRecord>>20)
 }
 
 // property reads the one that begins with a line.
@@ -95,9 +71,6 @@ func (p *propertiesReader) property(text string) (err error) {
 	var joined strings.Builder
 	for (len(text)-len(strings.TrimRight(text, `\`)))%2 == 1 {
 		joined.WriteString(text[:len(text)-1])
-		if joined.Len() > maxRecord {
-			return errLongProperty(line)
-		}
 		if text, err = p.nextLine(); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}

@@ -178,7 +178,8 @@ func (y *yamlReader) follow(n *yaml.Node, at *place) (*yaml.Node, error) {
 	}
 	switch {
 	case y.aliased > maxAliased || y.aliasedBytes > maxAliasedBytes:
-		return nil, errorAt(at.alias, "the aliases expand to more than %d nodes or %d MiB", maxAliased, maxAliasedBytes>>20)
+		return nil, limitAt(at.alias, "the aliases expand to more than %d nodes or %d MiB",
+			maxAliased, maxAliasedBytes>>20)
 	case n.Style&yaml.TaggedStyle != 0 && !strings.HasPrefix(n.ShortTag(), "!!"):
 		return nil, errorAt(n.Line, "the meaning of the tag %s is not known; put the value in quotes to import it as text", n.Tag)
 	}

@@ -37,7 +37,7 @@ func (e *Editor) Edit(name string, text []byte) ([]byte, error) {
 	editor.Stdin, editor.Stdout, editor.Stderr = e.cfg.In, e.cfg.Out, e.cfg.Out
 	failed := editor.Run()
 	_ = e.restore() // an editor that was killed leaves its own settings
-	saved, err := os.ReadFile(file)
+	saved, err := safefile.ReadFile(file)
 	edited := withoutAdditions(saved, text)
 	switch {
 	case failed != nil && (err != nil || bytes.Equal(edited, text)):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/internal/safefile"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/syntax"
@@ -81,7 +82,7 @@ func Describe(err error) Failure {
 		}
 		f.Advice = cmp.Or(kverr.AdviceOf(err), f.Advice)
 		return f
-	case errors.As(err, new(*command.UnknownCommandError)):
+	case errors.As(err, new(*command.UnknownCommandError)), errors.As(err, new(safefile.LimitError)):
 		return Failure{Error: err.Error(), ExitCode: ExitUsage}
 	case errors.As(err, &parse):
 		return Failure{Error: parse.Error(), ExitCode: ExitUsage}

@@ -18,7 +18,8 @@ import (
 // number, and an address of IPv6.
 var plainWord = words.Regexp(`^([\pL\pN_./:@%+=,][-\pL\pM\pN_./:@%+=,’]*|-\d+(\.\d+)?|\[[\da-f:.]+\]:\d+)$`)
 
-func isPlainWord(text string) bool { return plainWord.MatchString(text) }
+// isPlainWord reports whether a text is such a word. A text of many megabytes never is: matching it would take seconds.
+func isPlainWord(text string) bool { return len(text) <= maxPlainWord && plainWord.MatchString(text) }
 
 // hasUnsafeAnswer reports whether a variable in a word has an answer that is not one plain word.
 func (s *Session) hasUnsafeAnswer(w syntax.Word) bool {

@@ -81,10 +81,12 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 		if s.Echo && of.outer == nil {
 			s.echo(line)
 		}
-		code, exit := s.runAll(ctx, lexer.Feed(line+"\n"), advice.Origin{Source: line})
-		if first == print.ExitOK {
-			first = code
+		statements := lexer.Feed(line + "\n")
+		if len(statements) == 0 { // as in each of the millions of lines that an open quote may take
+			continue
 		}
+		code, exit := s.runAll(ctx, statements, advice.Origin{Source: line})
+		first = cmp.Or(first, code)
 		if exit || code != print.ExitOK && !s.KeepGoing {
 			return first, exit
 		}
@@ -94,8 +96,11 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 	}
 	lexer.Finish()
 	err := cmp.Or(lexer.Err(), lines.Err())
-	if errors.Is(err, bufio.ErrTooLong) {
-		err = errors.New("a line is longer than 8 MiB")
+	switch {
+	case errors.Is(err, bufio.ErrTooLong):
+		err = &syntax.Error{Text: "a line is longer than 8 MiB"}
+	case errors.Is(err, textfile.ErrNotText):
+		err = &syntax.Error{Text: err.Error()}
 	}
 	if err != nil {
 		first = cmp.Or(first, s.conclude(err, 0, ""))

@@ -19,8 +19,8 @@ func TestSavedScripts(t *testing.T) {
 		"echo 'a\rb'\n":                               {out: "a\rb\n"},
 		"# Z\xfcrich\necho a\necho 'Z\xfcrich'":       {2, "a\n", "a.kv:3: error: the text is not UTF-8"},
 		"echo a\n# test\recho b\n":                    {2, "a\n", "a.kv:2: error: a carriage return"},
-		"\xff\xfee\x00c\x00h\x00o\x00 \x00a\x00b":     {code: print.ExitFailed, errs: "a.kv: error: the file is not text"},
-		"\xff\xfe\x00\x00e\x00\x00\x00\n\x00\x00\x00": {code: print.ExitFailed, errs: "UTF-32; save it as UTF-8"},
+		"\xff\xfee\x00c\x00h\x00o\x00 \x00a\x00b":     {code: print.ExitUsage, errs: "a.kv: error: the file is not text"},
+		"\xff\xfe\x00\x00e\x00\x00\x00\n\x00\x00\x00": {code: print.ExitUsage, errs: "UTF-32; save it as UTF-8"},
 	} {
 		s, out, errs := newSession(t)
 		code := s.Play(t.Context(), strings.NewReader(file), "a.kv", nil)

@@ -10,6 +10,7 @@ const (
 	maxDepth      = 20       // commands that run inside of each other, as with set, expect, every and source
 	maxText       = 16 << 20 // bytes of a transaction, and of the variables in one command; the largest value
 	maxKept       = 64 << 20 // bytes of an answer that set or expect keeps, and of all variables
+	maxPlainWord  = 2 << 20  // bytes of an answer that may be pasted into code; above the default limit of a value
 	maxBlockLines = 10_000   // far above the limit of a cluster, which is 128 operations in a branch by default
 )
 
@@ -43,11 +44,11 @@ func checkBlock(lines, size int) error {
 // keptText is an answer in memory, which may have no end.
 type keptText []byte
 
-// Write implements io.Writer.
+// Write implements io.Writer. Once it has failed, it always fails.
 func (k *keptText) Write(b []byte) (int, error) {
-	if len(*k)+len(b) > maxKept {
+	*k = append(*k, b[:min(len(b), maxKept+1-len(*k))]...)
+	if len(*k) > maxKept {
 		return 0, command.Misuse("the answer has more than %d MiB, too much to keep; write it to a file", maxKept>>20)
 	}
-	*k = append(*k, b...)
 	return len(b), nil
 }

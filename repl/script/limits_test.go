@@ -49,6 +49,10 @@ func TestLimits(t *testing.T) {
 		{megabytes + "txn\n", "put a $a\n", "16 MiB"},
 		{"txn '" + strings.Repeat("put a 1;", 10_001) + "'\n", "", "10000 lines"},
 		{"echo '", strings.Repeat("x", 99) + "\n", "8 MiB"},
+		{"echo ", "x", "a line is longer than 8 MiB"},
+		{`echo "`, "$a\n", "100,000 words"},
+		{"", "\x00", "not text"},
+		{"set a x\n", "set a = echo $a$a\n", "variables in this command"},
 		{"echo ", "a \\\n", "100,000 words"},
 		{strings.Repeat("fail;", 100_001) + "\n", "", "100,000 words"},
 	} {

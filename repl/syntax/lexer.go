@@ -40,7 +40,7 @@ func (l *Lexer) Feed(piece string) []Statement {
 		if l.quote == 0 && (c == '\n' || c == ';') {
 			done = l.endStatement(done)
 		}
-		if l.at > MaxBytes || len(l.words)+len(done) > maxWords {
+		if l.at > MaxBytes || len(l.words)+len(done)+len(l.word.variables) > maxWords {
 			l.fail(0, "this line has more than 8 MiB or 100,000 words; is a quote not closed?")
 			return nil
 		}

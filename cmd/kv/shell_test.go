@@ -118,7 +118,6 @@ func TestOddArguments(t *testing.T) {
 		"node -heartbeat-timeout 25h":  "more than 24h",
 		"node -quota-bytes 1024TiB":    "below 1024TiB",
 		"node -max-txn-ops 9999999999": "from 0 to 2147483647",
-		"playground -nodes 10":         "from 1 to 9",
 		"node -join-timeout -1s":       "not a duration",
 		"bench -timeout -1s":           "not a duration",
 	} {
@@ -288,7 +287,7 @@ func TestPlaygroundFlags(t *testing.T) {
 	call(t, "", "playground", "-free-ports", "-nodes", "1", "-data", dir, "-c", "put a 1; get a").expect(t, 0, "\n1\n")
 	call(t, "", "playground", "-free-ports", "-data", dir, "-c", "get a").expect(t, 0, "1\n")
 	call(t, "", "playground", "-free-ports", "-data", dir, "-nodes", "3", "-c", "get a").expect(t, 1, dir)
-	call(t, "", "playground", "-nodes", "10").expect(t, 1, "between 1 and 9")
+	call(t, "", "playground", "-nodes", "10").expect(t, 2, "from 1 to 9")
 	call(t, "", "playground", "-heartbeat", "1ms").expect(t, 2, "-heartbeat")
 	call(t, "", "playground", "-echo", "sometimes", "-c", "leader").expect(t, 2, "sometimes")
 	call(t, "", "playground", "leader").expect(t, 2, `unexpected argument "leader"`)

@@ -82,7 +82,7 @@ func TestPutStandardInput(t *testing.T) {
 	for _, size := range []int{1536<<10 + 1, 16<<20 + 1, 1 << 40} {
 		s.Env.In = io.LimitReader(zeros{}, int64(size))
 		code, text := run(t, s, "put k -")
-		if code != print.ExitFailed || !strings.Contains(text, "the maximum is") && !strings.Contains(text, "larger than") {
+		if code != print.ExitUsage || !strings.Contains(text, "the maximum is") && !strings.Contains(text, "larger than") {
 			t.Errorf("%d bytes: exit code %d, %s", size, code, text)
 		}
 		if value(t, s, "k") != before {

@@ -73,8 +73,8 @@ func newTree(records Records, note func(format string, args ...any)) (*branch, e
 		at.children = append(at.children, &branch{name: r.Key[start:], value: slices.Clone(r.Value), isEmpty: isEmpty})
 		size += branchBytes + len(r.Key) + len(r.Value)
 		if size > maxTree {
-			return nil, safefile.OverLimit("the tree takes more than %d MiB of memory; export a PREFIX, or without -nested",
-				maxTree>>20)
+			return nil, safefile.OverLimit("the tree takes more than %d MiB of memory; "+
+				"export a PREFIX, or without -nested", maxTree>>20)
 		}
 	}
 	for _, child := range root.children { // the root stays an object, since a list would be read as records

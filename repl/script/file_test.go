@@ -19,7 +19,7 @@ func TestSavedScripts(t *testing.T) {
 		"echo 'a\rb'\n":                               {out: "a\rb\n"},
 		"# Z\xfcrich\necho a\necho 'Z\xfcrich'":       {2, "a\n", "a.kv:3: error: the text is not UTF-8"},
 		"echo a\n# test\recho b\n":                    {2, "a\n", "a.kv:2: error: a carriage return"},
-		"\xff\xfee\x00c\x00h\x00o\x00 \x00a\x00b":     {code: print.ExitUsage, errs: "a.kv: error: the file is not text"},
+		"\xff\xfee\x00c\x00h\x00o\x00 \x00a\x00b":     {2, "", "a.kv: error: the file is not text"},
 		"\xff\xfe\x00\x00e\x00\x00\x00\n\x00\x00\x00": {code: print.ExitUsage, errs: "UTF-32; save it as UTF-8"},
 	} {
 		s, out, errs := newSession(t)

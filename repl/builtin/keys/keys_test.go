@@ -79,10 +79,11 @@ func TestPutStandardInput(t *testing.T) {
 		}
 	}
 	before := value(t, s, "k")
-	for _, size := range []int{1536<<10 + 1, 16<<20 + 1, 1 << 40} {
+	sizes := map[int]int{1536<<10 + 1: print.ExitFailed, 16<<20 + 1: print.ExitUsage, 1 << 40: print.ExitUsage}
+	for size, want := range sizes {
 		s.Env.In = io.LimitReader(zeros{}, int64(size))
 		code, text := run(t, s, "put k -")
-		if code != print.ExitUsage || !strings.Contains(text, "the maximum is") && !strings.Contains(text, "larger than") {
+		if code != want || (!strings.Contains(text, "the maximum is") && !strings.Contains(text, "larger than")) {
 			t.Errorf("%d bytes: exit code %d, %s", size, code, text)
 		}
 		if value(t, s, "k") != before {

@@ -232,7 +232,8 @@ func TestCopyFromBeforeAChangeOfAVoteStops(t *testing.T) {
 		for now := copied + 1; now <= len(log); now += 2 {
 			for _, old := range histories(log[:copied]) {
 				for _, current := range histories(log[:now]) {
-					n1, n2 := &kvv1.LogSummary{Member: "n1", Lineage: old}, &kvv1.LogSummary{Member: "n2", Lineage: current}
+					n1 := &kvv1.LogSummary{Member: "n1", Lineage: old}
+					n2 := &kvv1.LogSummary{Member: "n2", Lineage: current}
 					ofCopy, ofOther := Judge(n1, n2, Fork{}, false), Judge(n2, n1, Fork{}, true)
 					if ofCopy != LostChange || ofOther != GoesOn {
 						t.Fatalf("the copy %v has verdict %d, and %v has verdict %d", old, ofCopy, current, ofOther)

@@ -7,9 +7,9 @@ import (
 	"kv/proto/kverr"
 )
 
-// Replace is Add for a node without a cluster. If a member has its name and is gone, that one is removed first. The node is
-// another incarnation, and begins as a learner. It gets the role of that member, whatever it asks for. confirm returns an
-// error unless the node answers at the address in its row. Errors: those of confirm, Remove and Add.
+// Replace is Add for a node without a cluster. If a member has its name and is gone, that one is removed first. The
+// node is another incarnation, and begins as a learner. It gets the role of that member, whatever it asks for. confirm
+// returns an error unless the node answers at the address in its row. Errors: those of confirm, Remove and Add.
 func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm func() error) (*kvv1.JoinResponse, error) {
 	row := req.GetMember()
 	if err := validRow(row); err != nil {

@@ -17,7 +17,7 @@ import (
 	"kv/proto/kverr"
 )
 
-// withLearner starts the voters n1 to n3 and the learner n4, and returns n1, its client and n4. options are those of n1.
+// withLearner starts the voters n1 to n3 and the learner n4, and returns n1, its client and n4. n1 gets options.
 func withLearner(t *testing.T, options []grpc.DialOption) (*node.Node, *client.Client, *node.Node) {
 	t.Helper()
 	n4 := openLearner(t) // it waits for `kv init` like the peers

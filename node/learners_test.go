@@ -21,7 +21,9 @@ import (
 )
 
 // withLearners starts the voters n1 to n3, adds permanent learners, and returns the cluster with a client of all.
-func withLearners(ctx context.Context, t *testing.T, tune func(*node.Config), names ...string) (*playground.Cluster, *client.Client) {
+func withLearners(
+	ctx context.Context, t *testing.T, tune func(*node.Config), names ...string,
+) (*playground.Cluster, *client.Client) {
 	t.Helper()
 	c := newCluster(ctx, t, tune)
 	for _, name := range names {
@@ -152,7 +154,9 @@ func TestTroubledLearnersDelayNothing(t *testing.T) {
 					}
 				}
 				for range 200 {
-					within(20*time.Millisecond, "a put", func() error { return errorOf(cl.Put(ctx, "k", make([]byte, 1000))) })
+					within(20*time.Millisecond, "a put", func() error {
+						return errorOf(cl.Put(ctx, "k", make([]byte, 1000)))
+					})
 					time.Sleep(10 * time.Millisecond)
 				}
 				if log := must(cl.Log(ctx, "n1", new(kvv1.LogEntriesRequest))); log.GetFirstIndex() < 100 {
@@ -288,8 +292,11 @@ func TestRecoveredLearnerVotes(t *testing.T) {
 		cfg := node.Config{DataDir: <-dirs, Network: testsched.TCP(t).Network}
 		r := must(cfg.OpenRecovery(ctx))
 		succeeds(t, errors.Join(r.Run(), r.Close()))
-		n := openNode(ctx, t, func(own *node.Config) { own.Name, own.DataDir, own.Bootstrap = "n4", cfg.DataDir, false })
-		if got, _ := get(ctx, t, n, "k"); got != "kept" || !r.Learner || n.StaysLearner() || !slices.Equal(n.Voters(), []string{"n4"}) {
+		n := openNode(ctx, t, func(own *node.Config) {
+			own.Name, own.DataDir, own.Bootstrap = "n4", cfg.DataDir, false
+		})
+		got, _ := get(ctx, t, n, "k")
+		if got != "kept" || !r.Learner || n.StaysLearner() || !slices.Equal(n.Voters(), []string{"n4"}) {
 			t.Errorf("the value is %q, the mark %t, and the voters are %v", got, n.StaysLearner(), n.Voters())
 		}
 	})

@@ -131,7 +131,8 @@ func (s survivor) Text() string {
 	text := fmt.Sprintf("%s has %s at revision %d of cluster %s.\nIts last log entry has term %d and index %d%s.\n",
 		s.Member, words.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
 	if s.Learner {
-		text += s.Member + " is a learner, for which no write has waited. If a voter is left, compare its last entry first.\n"
+		text += s.Member + " is a learner, for which no write has waited. " +
+			"If a voter is left, compare its last entry first.\n"
 	}
 	switch {
 	case s.Removed:

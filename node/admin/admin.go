@@ -23,7 +23,8 @@ import (
 type Node interface {
 	// Cluster returns the ID and the name of the node's cluster, "" while it has none.
 	Cluster() (id, name string)
-	// JoinAs makes a waiting node a member of the cluster at one of the client addresses, and perhaps a permanent learner.
+	// JoinAs makes a waiting node a member of the cluster at one of the client addresses. With learner, it
+	// stays a learner.
 	JoinAs(ctx context.Context, addrs []string, learner bool) error
 	// Err returns the error that has stopped the node.
 	Err() error

@@ -10,7 +10,9 @@ import (
 )
 
 // PromoteMember implements kvv1.ClusterServer. Errors: those of members.Manager.Promote.
-func (s *Service) PromoteMember(ctx context.Context, req *kvv1.PromoteMemberRequest) (*kvv1.PromoteMemberResponse, error) {
+func (s *Service) PromoteMember(
+	ctx context.Context, req *kvv1.PromoteMemberRequest,
+) (*kvv1.PromoteMemberResponse, error) {
 	m, err := s.cfg.Running()
 	if err != nil {
 		return nil, err

@@ -30,12 +30,14 @@ func TestLearnerThroughEtcdsAPI(t *testing.T) {
 			t.Errorf("a put at the learner: %t, status %d", ok, status)
 		}
 		conn := n4.admin(t)
-		if got := must(pb.NewKVClient(conn).Range(conn.ctx, &pb.RangeRequest{Key: []byte("app/k")})); got.GetCount() != 1 {
+		got := must(pb.NewKVClient(conn).Range(conn.ctx, &pb.RangeRequest{Key: []byte("app/k")}))
+		if got.GetCount() != 1 {
 			t.Errorf("a linearizable read at the learner: %v", got)
 		}
-		web := &http.Transport{DisableKeepAlives: true, DialTLSContext: func(_ context.Context, _, address string) (net.Conn, error) {
+		web := &http.Transport{DisableKeepAlives: true}
+		web.DialTLSContext = func(_ context.Context, _, address string) (net.Conn, error) {
 			return dialTLS(t, address, presenting(n4.credentials()))
-		}}
+		}
 		ready := must((&http.Client{Transport: web}).Get("https://" + n4.KVAddress() + "/readyz"))
 		if ready.Body.Close(); ready.StatusCode != http.StatusOK {
 			t.Errorf("/readyz: %s", ready.Status)

@@ -69,9 +69,9 @@ func (m *membership) reach(ctx context.Context, s Server) bool {
 	}
 }
 
-// CheckRemoval is called before a member loses its vote; verb is "remove" or "demote". It returns ErrUnsafeRemoval unless
-// a majority of the voters that would remain store a new entry. Earlier entries do not count: one of the voters may have
-// failed a moment ago. Other errors: those of storing.
+// CheckRemoval is called before a member loses its vote; verb is "remove" or "demote". It returns ErrUnsafeRemoval
+// unless a majority of the voters that would remain store a new entry. Earlier entries do not count: one of the voters
+// may have failed a moment ago. Other errors: those of storing.
 func (m *membership) CheckRemoval(ctx context.Context, id, verb string) error {
 	if !m.info.server(id).Voter {
 		return nil
@@ -86,11 +86,11 @@ func (m *membership) CheckRemoval(ctx context.Context, id, verb string) error {
 	case err != nil || storing >= majority:
 		return err
 	case answering < majority:
-		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of the other %d voters can be reached, which is no majority",
-			verb, Name(id), answering, len(left))
+		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of the other %d voters can be reached, "+
+			"which is no majority", verb, Name(id), answering, len(left))
 	default:
-		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of the other %d voters store new log entries, which is no majority",
-			verb, Name(id), storing, len(left))
+		return kverr.ErrUnsafeRemoval.Withf("cannot %s %q: only %d of the other %d voters store new log entries, "+
+			"which is no majority", verb, Name(id), storing, len(left))
 	}
 }
 
@@ -152,7 +152,9 @@ func (m *membership) Remove(id string) error {
 func (m *membership) Demote(id string) error {
 	m.library.leaving.Store(&id) // the library begins to send the entry before its configuration shows the change
 	defer m.library.leaving.Store(nil)
-	return m.change(func(r *raft.Raft) raft.Future { return r.DemoteVoter(raft.ServerID(id), 0, m.cfg.ElectionTimeout) })
+	return m.change(func(r *raft.Raft) raft.Future {
+		return r.DemoteVoter(raft.ServerID(id), 0, m.cfg.ElectionTimeout)
+	})
 }
 
 // mayLoseVote reports whether the log may have an uncommitted demotion of a member. It may be that of an earlier

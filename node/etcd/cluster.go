@@ -79,7 +79,8 @@ func (a *api) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*p
 	if !member.GetIsLearner() {
 		return nil, rpctypes.ErrGRPCMemberNotLearner
 	}
-	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.PromoteMember, &kvv1.PromoteMemberRequest{Name: member.GetName()})
+	req := &kvv1.PromoteMemberRequest{Name: member.GetName()}
+	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.PromoteMember, req)
 	if errors.Is(err, kverr.ErrNodeUnreachable) && kverr.From(err).Outcome == kverr.NotDone {
 		return nil, rpctypes.ErrGRPCLearnerNotReady
 	}

@@ -10,7 +10,9 @@ import (
 // Replace is Add for a node without a cluster. If a member has its name and is gone, that one is removed first. The
 // node is another incarnation, and begins as a learner. It gets the role of that member, whatever it asks for. confirm
 // returns an error unless the node answers at the address in its row. Errors: those of confirm, Remove and Add.
-func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm func() error) (*kvv1.JoinResponse, error) {
+func (m *Manager) Replace(
+	ctx context.Context, req *kvv1.JoinRequest, confirm func() error,
+) (*kvv1.JoinResponse, error) {
 	row := req.GetMember()
 	if err := validRow(row); err != nil {
 		return nil, err
@@ -24,8 +26,8 @@ func (m *Manager) Replace(ctx context.Context, req *kvv1.JoinRequest, confirm fu
 	return m.Add(ctx, req, func() error { return nil })
 }
 
-// removePredecessor removes the member with the name of a node, if there is one. Silence does not show that a voter is gone,
-// as it may be cut off. That another incarnation answers at its address does.
+// removePredecessor removes the member with the name of a node, if there is one. Silence does not show that a voter is
+// gone, as it may be cut off. That another incarnation answers at its address does.
 func (m *Manager) removePredecessor(ctx context.Context, req *kvv1.JoinRequest, confirm func() error) error {
 	row := req.GetMember()
 	m.changes.Lock()
@@ -34,7 +36,8 @@ func (m *Manager) removePredecessor(ctx context.Context, req *kvv1.JoinRequest, 
 		return err
 	}
 	if !m.roster.hasRow(serverOf(m.Self)) { // at first the node trusts only those in the member table
-		return kverr.ErrTransferring.Withf("the leader %q is not in the member table yet, or is being removed", m.Self.GetName())
+		return kverr.ErrTransferring.Withf("the leader %q is not in the member table yet, or is being removed",
+			m.Self.GetName())
 	}
 	old, exists := m.Machine.Member(row.GetName())
 	if !exists || old.GetIncarnation() == row.GetIncarnation() {
@@ -45,13 +48,14 @@ func (m *Manager) removePredecessor(ctx context.Context, req *kvv1.JoinRequest, 
 	case id == m.ID || m.Consensus.Follower(id).Answers || m.Consensus.Connect(serverOf(old)) == nil:
 		return kverr.ErrNameTaken.Withf("another member is named %q, and runs at %s", row.GetName(), address)
 	case votes && address != "" && address != row.GetKvAddress():
-		return kverr.ErrNameTaken.Withf("another member is named %q, at %s: choose another name, or remove that member if its data is lost",
-			row.GetName(), address)
+		return kverr.ErrNameTaken.Withf("another member is named %q, at %s: choose another name, "+
+			"or remove that member if its data is lost", row.GetName(), address)
 	}
 	if err := confirm(); err != nil { // again: a request that was delayed must not remove its sender's successor
 		return err
 	}
-	m.Logger.Warn("replacing a member that has returned without its data", "member", row.GetName(), "address", row.GetKvAddress())
+	m.Logger.Warn("replacing a member that has returned without its data",
+		"member", row.GetName(), "address", row.GetKvAddress())
 	if err := m.makeRoom(ctx, old, req); err != nil {
 		return err
 	}

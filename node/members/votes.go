@@ -55,8 +55,8 @@ func (m *Manager) Demote(ctx context.Context, name string) (*kvv1.Member, error)
 		return row, err
 	}
 	if err := m.demote(serverOf(row)); err != nil {
-		return nil, kverr.ErrLostLeadership.Withf("the demotion of %q was interrupted, and the next leader completes it: "+
-			"keep that member running while `members` lists it as a voter", name).WithCause(err)
+		return nil, kverr.ErrLostLeadership.Withf("the demotion of %q was interrupted, and the next leader "+
+			"completes it: keep that member running while `members` lists it as a voter", name).WithCause(err)
 	}
 	return row, nil
 }

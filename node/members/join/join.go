@@ -69,8 +69,9 @@ type Backup struct {
 // node must check this itself: a leader before kv 0.11.0 would ignore the wish, and make it a voter.
 func CheckVersion(learner bool, clusterVersion uint32) error {
 	if learner && clusterVersion < kvv1.Version5 {
-		return kverr.ErrUpgrading.Withf("a permanent learner needs cluster version %d, which the cluster does not have yet",
-			kvv1.Version5).WithAdvice("Upgrade all members. `kv health` says what keeps the version from rising.")
+		const text = "a permanent learner needs cluster version %d, which the cluster does not have yet"
+		return kverr.ErrUpgrading.Withf(text, kvv1.Version5).
+			WithAdvice("Upgrade all members. `kv health` says what keeps the version from rising.")
 	}
 	return nil
 }

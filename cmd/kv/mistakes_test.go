@@ -41,12 +41,13 @@ func TestNodeMistakes(t *testing.T) {
 		"negative limit":         {nil, []string{"-max-requests", "-1"}, 2, []string{"-max-requests", `"-1"`}},
 		"negative history":       {nil, []string{"-history-age", "-1h"}, 2, []string{"-history-age", `"-1h"`}},
 		"size with a wrong unit": {nil, []string{"-quota-bytes", "2GB"}, 2, []string{"-quota-bytes", "2GiB"}},
-		"value too large":        {nil, []string{"-max-value-bytes", "16MiB"}, 2, []string{"-max-value-bytes", "16777216"}},
 		"name with a blank":      {[]string{"NODE_ID=node 1"}, nil, 1, []string{"NODE_ID", `"node 1"`}},
 		"log level":              {nil, []string{"-log-level", "loud"}, 2, []string{`"loud"`}},
 		"client port in use":     {[]string{"RAFT_PORT=" + free()}, []string{"--kv-port", taken}, 1, []string{taken, "KV_PORT", "in use"}},
 		"raft port in use":       {[]string{"KV_PORT=" + free(), "RAFT_PORT=" + taken}, nil, 1, []string{taken, "RAFT_PORT", "in use"}},
 		"directory is a file":    {[]string{"DATA_DIR=" + os.DevNull}, nil, 1, []string{os.DevNull}},
+
+		"value too large": {nil, []string{"-max-value-bytes", "16MiB"}, 2, []string{"-max-value-bytes", "16777216"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

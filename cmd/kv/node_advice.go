@@ -133,7 +133,7 @@ func (n *nodeFlags) warnOfVote(ctx context.Context, member *node.Node) {
 		}
 		if slices.Contains(member.Voters(), member.Name()) && !member.StaysLearner() {
 			n.cfg.Logger.Warn("-learner has no effect, because the cluster has "+member.Name()+" as a voter",
-				"advice", "To take its vote, run `kv demote "+member.Name()+"`.")
+				"advice", "Leave the flag out, or take its vote with `kv demote "+member.Name()+"`.")
 		}
 		return
 	}

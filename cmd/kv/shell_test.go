@@ -116,7 +116,7 @@ func TestOddArguments(t *testing.T) {
 		"repl -echo blue":              "not one of auto, always, never",
 		"node -heartbeat-timeout 1ns":  "less than 100ms",
 		"node -heartbeat-timeout 25h":  "more than 24h",
-		"node -quota-bytes 1024TiB":    "below 1024TiB",
+		"node -quota-bytes 9999999TiB": "not a size",
 		"node -max-txn-ops 9999999999": "from 0 to 2147483647",
 		"node -join-timeout -1s":       "not a duration",
 		"bench -timeout -1s":           "not a duration",

@@ -114,10 +114,10 @@ func Size[N int | int64 | uint64](text string) (N, error) {
 		}
 	}
 	n, err := strconv.ParseUint(number, 10, 63)
-	if err != nil || bits.Len64(n)+shift > 50 { // far from an overflow, also in a sum
-		return 0, errors.New("not a size such as 65536, 64KiB, 8MiB or 2GiB, below 1024TiB")
+	if err != nil || bits.Len64(n)+shift > 63 {
+		return 0, errors.New("not a size such as 65536, 64KiB, 8MiB or 2GiB")
 	}
-	return N(n << shift), nil
+	return N(min(n<<shift, 1<<50)), nil // people write the largest number for "no limit", and no sum may overflow
 }
 
 // First returns the first argument, "" if there is none.

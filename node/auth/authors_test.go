@@ -81,7 +81,8 @@ func TestVersionsHaveTheirAuthorsAndTimesOnEachMember(t *testing.T) {
 				expect(t, err, nil)
 				stored, _ := calls.Load(change.KV.ModRevision)
 				want, got := stored.(call), change.KV
-				if got.ModifiedBy != want.user || got.ModifiedAt.Before(want.began) || got.ModifiedAt.After(want.ended) {
+				if got.ModifiedBy != want.user || got.ModifiedAt.Before(want.began) ||
+					got.ModifiedAt.After(want.ended) {
 					t.Fatalf("%s has %+v, want %+v", m.Name(), got, want)
 				}
 				authors[fmt.Sprint(got.ModifiedBy, change.Deleted)] = true

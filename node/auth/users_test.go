@@ -79,7 +79,8 @@ func TestEveryRPC(t *testing.T) {
 					t.Errorf("a request without a rule must be denied; admin %t: %v", caller.Admin(), err)
 				}
 			}
-			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members Renew RevisionAt RevokeLease Status")
+			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members " +
+				"Renew RevisionAt RevokeLease Status")
 			withGrants := strings.Fields("Delete Get GrantLease History List Put Revert Stream Txn Watch")
 			withSecret := strings.Fields("Admit Describe Found")
 			for own, allowed := range map[*pki.Credentials][]string{root: nil, alice: slices.Concat(anyUser, withGrants), c.user("guest", nil): anyUser} {

@@ -8,7 +8,8 @@ import (
 )
 
 func setRow(row *kvv1.Member, replaces string) *kvv1.Command {
-	return &kvv1.Command{Op: &kvv1.Command_SetMember{SetMember: &kvv1.SetMemberCommand{Member: row, Replaces: replaces}}}
+	set := &kvv1.SetMemberCommand{Member: row, Replaces: replaces}
+	return &kvv1.Command{Op: &kvv1.Command_SetMember{SetMember: set}}
 }
 
 func TestRowIsReplacedInOneStep(t *testing.T) {

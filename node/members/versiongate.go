@@ -41,7 +41,7 @@ func (g *VersionGate) Check(c *kvv1.Command) error {
 	}
 	id, _ := g.Machine.Cluster()
 	switch version, needed := g.Machine.Version(), fsm.NeededVersion(c); {
-	case id == "" && fsm.CreatesKeys(c): // the command that names a new cluster raises its version, so that writes get times
+	case id == "" && fsm.CreatesKeys(c): // naming a new cluster raises its version, so that writes get times
 		return kverr.ErrNoLeader.Withf("the cluster was just created and is not ready yet")
 	case version >= needed:
 		return nil

@@ -234,7 +234,8 @@ func (c Condition) uncounted() []string {
 	if len(running) == 0 {
 		return nil
 	}
-	return []string{words.List(running) + verb(len(running), " is a learner, and does", " are learners, and do") + " not count."}
+	are := verb(len(running), " is a learner, and does not count.", " are learners, and do not count.")
+	return []string{words.List(running) + are}
 }
 
 // Awaited says what a request is waiting for, as in "n2 or n3". asked is the only member to which the request goes, or

@@ -32,7 +32,8 @@ var chapters = []chapter{
 	{
 		"Running a cluster", "What do slow networks, bad disks and new machines do to a cluster?",
 		[]string{
-			"slow-network", "slow-disk", "full-disk", "one-way-cut", "rolling-restart", "members", "snapshot", "learner",
+			"slow-network", "slow-disk", "full-disk", "one-way-cut", "rolling-restart", "members", "snapshot",
+			"learner",
 		},
 		"move",
 	},

@@ -125,7 +125,8 @@ func (u *upgrade) awaitVoters() {
 		var members []struct{ Role string }
 		ok := u.decode(u.release, "members", &members) && len(members) == len(u.members)
 		for i := 0; ok && i < len(members); i++ {
-			ok = (members[i].Role == "leader" || members[i].Role == "follower") && u.run(u.release, "list none/ -at "+u.members[i].name).code == 0
+			ok = (members[i].Role == "leader" || members[i].Role == "follower") &&
+				u.run(u.release, "list none/ -at "+u.members[i].name).code == 0
 		}
 		return ok
 	})
@@ -136,14 +137,16 @@ func (u *upgrade) startLoad() {
 	if u.secured {
 		credentials = filepath.Join(u.dir, "boss.pem")
 	}
-	c, err := client.Dial([]string{u.members[0].address, u.members[1].address, u.members[2].address}, client.WithCredentials(credentials))
+	c, err := client.Dial([]string{u.members[0].address, u.members[1].address, u.members[2].address},
+		client.WithCredentials(credentials))
 	if err != nil {
 		u.t.Fatal(err)
 	}
 	u.t.Cleanup(func() { c.Close() })
 	u.history = check.NewHistory(0)
-	u.load, err = load.Start(u.t.Context(), load.Config{KV: []*client.Client{c}, Clients: 8, Rate: 400, Keys: 20, Prefix: "load/", History: u.history,
-		Mix: load.Mix{load.Put: 3, load.Get: 3, load.CAS: 1, load.Txn: 2, load.Delete: 1}})
+	u.load, err = load.Start(u.t.Context(),
+		load.Config{KV: []*client.Client{c}, Clients: 8, Rate: 400, Keys: 20, Prefix: "load/", History: u.history,
+			Mix: load.Mix{load.Put: 3, load.Get: 3, load.CAS: 1, load.Txn: 2, load.Delete: 1}})
 	if err != nil {
 		u.t.Fatal(err)
 	}

@@ -89,13 +89,16 @@ var cases = []struct {
 	}},
 	{"NextLeaderIsLostWithTheEntryOfADemotion", 3, anyMode[:1], func(r *run) { // n1 is elected again with that entry
 		interrupted := r.when("(voters n1 n3", func() {
-			defer r.drop("the entries for n3, and the requests for votes of all but n1", func(from, to string, req any) bool {
+			defer r.drop("entries for n3, and all requests for votes but n1's", func(from, to string, req any) bool {
 				appended, _ := req.(*kvv1.AppendEntriesRequest)
 				return (to == "n3" && len(appended.GetEntries()) > 0) || (from != "n1" && asksForVote(req))
 			})()
 			time.Sleep(100 * time.Millisecond)
 			r.halt(sigkill, "n1")()
-			r.await(patience, func() bool { n := r.node("n1"); return n != nil && n.Stats().Status.GetRole() == kvv1.Role_ROLE_LEADER })
+			r.await(patience, func() bool {
+				n := r.node("n1")
+				return n != nil && n.Stats().Status.GetRole() == kvv1.Role_ROLE_LEADER
+			})
 			time.Sleep(500 * time.Millisecond)
 			r.lose("n1")
 		})

@@ -154,7 +154,8 @@ func (r *run) checkState(name string) {
 	}
 }
 
-// checkRemoved is called when the removal or the demotion of a member has succeeded. Its operator may now switch the machine off.
+// checkRemoved is called when the removal or the demotion of a member has succeeded. Its operator may now switch the
+// machine off.
 func (r *run) checkRemoved(name string) {
 	leader := r.node(r.leader())
 	isGone := leader == nil || !slices.Contains(leader.Voters(), name)

@@ -143,7 +143,10 @@ func (r *run) addAs(name string, learner bool) bool {
 			return false
 		}
 		r.newMachine(name)
-		r.with(name, func(m *machine) { m.seeks, m.token, m.learner, m.neverVotes = true, token.GetToken(), learner, learner })
+		r.with(name, func(m *machine) {
+			m.seeks, m.token = true, token.GetToken()
+			m.learner, m.neverVotes = learner, learner
+		})
 	}
 	return r.await(attemptTime, func() bool {
 		r.retell(name)

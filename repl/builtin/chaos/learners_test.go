@@ -37,7 +37,8 @@ func TestReadsAtLearnersAreLinearizable(t *testing.T) {
 			clients.Go(func() {
 				for n := 0; time.Now().Before(end); n++ {
 					value := fmt.Sprint(i, "-", n)
-					history.Begin(check.Operation{Kind: check.Put, Key: "k", Value: value}).Put(c.Put(ctx, "k", []byte(value)))
+					writing := history.Begin(check.Operation{Kind: check.Put, Key: "k", Value: value})
+					writing.Put(c.Put(ctx, "k", []byte(value)))
 					reading := history.Begin(check.Operation{Kind: check.Get, Key: "k"})
 					r, err := c.Get(ctx, "k", client.At(fmt.Sprint("n", 4+i)))
 					if reading.Get(r, err); err == nil {

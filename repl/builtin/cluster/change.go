@@ -39,7 +39,9 @@ var join = &command.Command{
 				return nil, adviseJoin(ctx, env, args[0], err)
 			}
 			condition.SaidMember(env, m.Name)
-			return joined{Name: m.Name, Address: m.KVAddress, Role: client.RoleLearner, StaysLearner: m.StaysLearner}, nil
+			return joined{
+				Name: m.Name, Address: m.KVAddress, Role: client.RoleLearner, StaysLearner: m.StaysLearner,
+			}, nil
 		}
 	},
 }

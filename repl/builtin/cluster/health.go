@@ -301,7 +301,8 @@ func (v view) judgeMajority(failed error) finding {
 		return finding{warning, "majority", text + "; the next failure stops the cluster", v.adviceOnOtherVoters()}
 	case len(v.condition().Learners()) > 0:
 		return finding{warning, "majority", text + "; no failure is tolerated",
-			"Three voters tolerate one failure. `promote " + v.condition().Learners()[0].Name + "` gives a learner a vote."}
+			"Three voters tolerate one failure. `promote " + v.condition().Learners()[0].Name +
+				"` gives a learner a vote."}
 	default:
 		return finding{warning, "majority", text + "; no failure is tolerated", v.advise(condition.CauseFewVoters)}
 	}

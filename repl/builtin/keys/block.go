@@ -31,20 +31,21 @@ var blockLines = command.Table{{Commands: []*command.Command{
 		return operation(func(args []string) client.Op { return client.OpPut(args[0], []byte(args[1]), w.options()...) })
 	}},
 	{Name: "get", Args: "KEY", Run: operation(func(args []string) client.Op { return client.OpGet(args[0]) })},
-	{Name: "delete", Aliases: []string{"del"}, Args: "KEY", Translate: rangeForKey(1), New: func(f *flag.FlagSet) command.Run {
-		prefix := f.Bool("prefix", false, "delete all keys that begin with KEY")
-		prev, rangeOf := f.Bool("prev", false, command.Hidden), rangeFlags(f)
-		return func(_ context.Context, _ *command.Env, args []string) (any, error) {
-			switch keys, err := rangeOf(args[0]); {
-			case !*prefix:
-				return client.OpDelete(args[0], write{prev: *prev}.options()...), nil
-			case *prev:
-				return nil, command.Misuse("-prev does not work with several keys")
-			default:
-				return client.OpDeleteRange(keys), err
+	{Name: "delete", Aliases: []string{"del"}, Args: "KEY", Translate: rangeForKey(1),
+		New: func(f *flag.FlagSet) command.Run {
+			prefix := f.Bool("prefix", false, "delete all keys that begin with KEY")
+			prev, rangeOf := f.Bool("prev", false, command.Hidden), rangeFlags(f)
+			return func(_ context.Context, _ *command.Env, args []string) (any, error) {
+				switch keys, err := rangeOf(args[0]); {
+				case !*prefix:
+					return client.OpDelete(args[0], write{prev: *prev}.options()...), nil
+				case *prev:
+					return nil, command.Misuse("-prev does not work with several keys")
+				default:
+					return client.OpDeleteRange(keys), err
+				}
 			}
-		}
-	}},
+		}},
 	{Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", New: listLine},
 	{Name: "else", Run: func(context.Context, *command.Env, []string) (any, error) { return nil, nil }},
 }}}

@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
+	"kv/cmd/kv/internal/tuning"
 	"kv/internal/words"
 	"kv/repl"
 	"kv/repl/command"
@@ -21,6 +22,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	editor := &editor{streams: s}
 	ctx, stop := editor.interruptible(ctx)
 	defer stop()
+	tuning.TuneCommand(ctx)
 	shared := command.Of[connection](session.Env.State)
 	shared.ctx = ctx
 	person := &singlePerson{editor: editor, ctx: ctx, command: c, connection: shared, wasTyped: s.typed()}

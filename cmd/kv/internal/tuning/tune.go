@@ -11,27 +11,28 @@ import (
 
 // The Go runtime collects garbage when the heap has doubled. With little data that is every few
 // milliseconds at full load, and takes a sixth of the processor time. So a small heap may hold
-// garbageBytes, up to four times the live data. After a busy time the runtime keeps the memory of
+// some garbage, up to four times the live data. After a busy time the runtime keeps the memory of
 // the heap; a node that is idle returns it to the system.
 const (
-	garbageBytes                = 128 << 20
-	defaultPercent, mostPercent = 100, 400 // GOGC
+	nodeGarbage, commandGarbage = 128 << 20, 16 << 20 // bytes
+	defaultPercent, mostPercent = 100, 400            // GOGC
 	idleEvery                   = 5 * time.Second
 	idleBytes                   = 8 << 20  // allocated in idleEvery by heartbeats alone, at most
 	spareBytes                  = 32 << 20 // worth a collection
 )
 
-// gcPercent returns the GOGC for a heap with that many live bytes.
-func gcPercent(live uint64) int {
-	return int(min(max(garbageBytes*100/max(live, 1), defaultPercent), mostPercent))
+// gcPercent returns the GOGC for a heap with that many live bytes, which may hold that many bytes of garbage.
+func gcPercent(live, garbage uint64) int {
+	return int(min(max(garbage*100/max(live, 1), defaultPercent), mostPercent))
 }
+
+// TuneCommand adapts the garbage collector to a single command such as `list`, until ctx ends.
+func TuneCommand(ctx context.Context) { tuneCollector(ctx, commandGarbage) }
 
 // TuneGC adapts the garbage collector to the size of the data, unless GOGC is set, and
 // returns unused memory to the system while the process is idle, until ctx ends.
 func TuneGC(ctx context.Context) {
-	if os.Getenv("GOGC") == "" {
-		tuneCollector(ctx)
-	}
+	tuneCollector(ctx, nodeGarbage)
 	tick := time.NewTicker(idleEvery)
 	defer tick.Stop()
 	before, freedAt := readAccount(), uint64(0)
@@ -51,8 +52,11 @@ func TuneGC(ctx context.Context) {
 	}
 }
 
-// tuneCollector sets GOGC after each collection.
-func tuneCollector(ctx context.Context) {
+// tuneCollector sets GOGC after each collection, unless the user has set it.
+func tuneCollector(ctx context.Context, garbage uint64) {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
 	percent := defaultPercent
 	afterCollection(func() bool {
 		if ctx.Err() != nil {
@@ -60,7 +64,7 @@ func tuneCollector(ctx context.Context) {
 			return false
 		}
 		// Setting it stops all goroutines for a moment, so small changes are not worth it.
-		if want := gcPercent(readAccount().live); want > percent*5/4 || want < percent {
+		if want := gcPercent(readAccount().live, garbage); want > percent*5/4 || want < percent {
 			percent = want
 			debug.SetGCPercent(want)
 		}

@@ -9,7 +9,7 @@ import (
 func TestGCPercent(t *testing.T) {
 	t.Parallel()
 	for live, want := range map[uint64]int{0: 400, 32 << 20: 400, 64 << 20: 200, 128 << 20: 100, 1 << 30: 100} {
-		if got := gcPercent(live); got != want {
+		if got := gcPercent(live, nodeGarbage); got != want {
 			t.Errorf("%d live bytes: %d, want %d", live, got, want)
 		}
 	}

@@ -94,6 +94,7 @@ func (c *Cursor) next(ctx context.Context, limit int) (page []client.KeyValue, e
 	if err != nil {
 		return nil, err
 	}
+	page = make([]client.KeyValue, 0, min(limit, PageKeys))
 	size, more := 0, false
 	for kv, err := range answer.All() {
 		if err != nil {

@@ -1,6 +1,7 @@
 package print
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"iter"
@@ -82,13 +83,22 @@ func TestBatchReportsFailedWrite(t *testing.T) {
 }
 
 func FuzzBytesInJSON(f *testing.F) {
-	for _, seed := range []string{"", "plain <&>", `"`, `\`, "\x7f", "\n", "é\u2028", "\xff"} {
+	seeds := []string{"", "plain <&>", `"`, `\`, "\x7f", "\n", "é\u2028", "\u2029", "\b\f\x01", "\xff\xfe"}
+	for _, seed := range seeds {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		got, _ := encoder{}.append(nil, Bytes(data))
 		if want, _ := Bytes(data).MarshalJSON(); string(got) != string(want) {
 			t.Errorf("got %s, want %s", got, want)
+		}
+		var want string
+		encoded, _ := json.Marshal(string(data))
+		if err := json.Unmarshal(encoded, &want); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := (encoder{}).cell(field{value: string(data)}); got != want || err != nil {
+			t.Errorf("the string %q becomes %q, want %q: %v", data, got, want, err)
 		}
 	})
 }

@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/csv"
-	"encoding/json"
 	"reflect"
 	"slices"
+	"strconv"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"kv/internal/words"
 )
@@ -24,32 +26,31 @@ func (p *Printer) csv(v any, e encoder) error {
 	}
 	w := csv.NewWriter(out)
 	rv := reflect.ValueOf(v)
-	var header []string
-	err := each(rv, func(v reflect.Value) error {
-		names, cells, err := e.cells(e.row(v.Interface()))
+	var header, names, cells []string
+	err := each(rv, func(v reflect.Value) (err error) {
+		names, cells, err = e.appendCells(names[:0], cells[:0], e.row(v.Interface()))
 		if err != nil {
 			return err
 		}
 		if slices.Equal(names, header) {
 			return w.WriteAll([][]string{cells})
 		}
-		header = names
+		header = slices.Clone(names)
 		return w.WriteAll([][]string{names, cells})
 	})
 	if err != nil || header != nil || !isList(rv) {
 		return err
 	}
-	if header, _, err = e.cells(e.row(reflect.Zero(elementOf(rv)).Interface())); err != nil {
+	if header, _, err = e.appendCells(nil, nil, e.row(reflect.Zero(elementOf(rv)).Interface())); err != nil {
 		return err
 	}
 	return w.WriteAll([][]string{header})
 }
 
-// cells returns the columns of a row. A key or value has two, since the header is printed before the data is seen:
-// NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
-func (e encoder) cells(row []field) (names, cells []string, err error) {
+// appendCells appends the columns of a row. A key or value has two, since the header is printed before the data is
+// seen: NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
+func (e encoder) appendCells(names, cells []string, row []field) (_, _ []string, err error) {
 	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(cmp.Or(a.rank, unranked), cmp.Or(b.rank, unranked)) })
-	names, cells = make([]string, 0, 2*len(row)), make([]string, 0, 2*len(row))
 	for _, f := range row {
 		data, isBytes := f.bytes()
 		switch {
@@ -70,7 +71,8 @@ func (e encoder) cells(row []field) (names, cells []string, err error) {
 
 // bytesCells leaves the text empty if it has CR, NUL or a byte order mark, which readers of CSV drop or refuse.
 func bytesCells(data Bytes) (text, exact string) {
-	if utf8.Valid(data) && !bytes.ContainsAny(data, "\r\x00") && !bytes.Contains(data, []byte("\ufeff")) {
+	has := func(part string) bool { return bytes.Contains(data, []byte(part)) }
+	if utf8.Valid(data) && !has("\r") && !has("\x00") && !has("\ufeff") {
 		text = inert(string(data))
 	}
 	if text != string(data) {
@@ -80,22 +82,25 @@ func bytesCells(data Bytes) (text, exact string) {
 }
 
 // cell returns a field as JSON, but a string without quotes, and nothing for null.
-func (e encoder) cell(f field) (text string, err error) {
+func (e encoder) cell(f field) (string, error) {
 	switch {
 	case f.unknown:
 		return "unknown", nil
 	case f.absent:
 		return "", nil
 	}
-	if t, ok := f.value.(time.Time); ok { // each key of a list has one, so it does not go through JSON
-		return t.Format(time.RFC3339Nano), nil
+	switch v := f.value.(type) { // each key of a list has these, so they do not go through JSON
+	case time.Time:
+		return v.Format(time.RFC3339Nano), nil
+	case uint64:
+		return strconv.FormatUint(v, 10), nil
 	}
 	encoded, err := e.append(nil, f.value)
-	if err != nil || encoded[0] != '"' && string(encoded) != "null" {
-		return string(encoded), err
+	if err != nil || encoded[0] != '"' {
+		return string(bytes.TrimPrefix(encoded, []byte("null"))), err
 	}
-	err = json.Unmarshal(encoded, &text)
-	return text, err
+	text, err := jsontext.AppendUnquote(nil, encoded)
+	return string(text), err
 }
 
 var (

@@ -1,13 +1,16 @@
 package print
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"reflect"
-	"slices"
 	"strconv"
 	"time"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"kv/client"
 	"kv/repl/command"
@@ -45,7 +48,7 @@ func (p *Printer) jsonLines(v any, e encoder) error {
 }
 
 func (p *Printer) object(v any, e encoder, end string) error {
-	text, err := e.append(make([]byte, 0, 256), v)
+	text, err := e.append(p.scratch, v)
 	if err != nil {
 		return err
 	}
@@ -81,9 +84,11 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 		return strconv.AppendUint(b, v, 10), nil
 	case time.Time:
 		return append(v.AppendFormat(append(b, '"'), time.RFC3339Nano), '"'), nil
+	case string: // as in package json, a byte that is not UTF-8 becomes U+FFFD
+		return e.append(b, Bytes(string([]rune(v))))
 	case Bytes:
-		if !slices.ContainsFunc(v, mayNeedEscape) {
-			return append(append(append(b, '"'), v...), '"'), nil
+		if utf8.Valid(v) && !bytes.Contains(v, []byte("\u2028")) && !bytes.Contains(v, []byte("\u2029")) {
+			return jsontext.AppendQuote(b, v) // which would not escape these two
 		}
 		text, err := v.MarshalJSON()
 		return append(b, text...), err
@@ -101,17 +106,15 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 	return append(b, text...), err
 }
 
-func mayNeedEscape(c byte) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }
-
 func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
 	b = append(b, '{')
-	separator := ""
+	opening := `"`
 	for _, f := range fields {
 		if f.absent && !f.null {
 			continue
 		}
-		b = append(b, separator+`"`+f.name+`":`...) // the name is from a tag
-		separator = ","
+		b = append(append(append(b, opening...), f.name...), `":`...) // the name is from a tag
+		opening = `,"`
 		if f.absent {
 			b = append(b, "null"...)
 		} else if b, err = e.append(b, f.value); err != nil {

@@ -120,6 +120,8 @@ type Printer struct {
 	// Reword changes the commands that an error or a hint suggests, as for a person who starts kv with `go run`; nil
 	// changes nothing. It never gets keys and values that are printed as answers.
 	Reword func(message string) string
+
+	scratch []byte // empty room for one element; only the copy that prints a list in batches has some
 }
 
 var colors = words.Regexp("\x1b\\[[0-9;]*m")
@@ -190,7 +192,7 @@ func (p *Printer) Value(v any, took time.Duration) (err error) {
 		out := &batch{out: bufio.NewWriterSize(p.Out, batchBytes)}
 		defer func() { err = cmp.Or(out.flush(), err) }()
 		p = new(*p)
-		p.Out = out
+		p.Out, p.scratch = out, make([]byte, 0, batchBytes)
 	}
 	switch e := (encoder{took}); {
 	case p.Format == JSON:
@@ -225,16 +227,16 @@ type visibleWriter struct{ *Printer }
 func (w visibleWriter) Write(b []byte) (int, error) { return len(b), w.write(Visible(string(b))) }
 
 func (p *Printer) plain(v any) error {
-	var text string
+	var line []byte
 	if r, ok := v.(rawer); ok && p.Format == Unquoted {
-		text = string(r.Raw())
+		line = r.Raw()
 	} else {
-		text = plainText(v, p.Format == Unquoted) + "\n"
+		line = append(append(p.scratch, plainText(v, p.Format == Unquoted)...), '\n')
 	}
 	if p.Terminal {
-		text = Visible(strings.TrimSuffix(text, "\n")) + "\n"
+		line = []byte(Visible(strings.TrimSuffix(string(line), "\n")) + "\n")
 	}
-	_, err := io.WriteString(p.Out, text)
+	_, err := p.Out.Write(line)
 	return err
 }
 

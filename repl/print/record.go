@@ -18,9 +18,9 @@ import (
 type field struct {
 	name    string
 	value   any
+	rank    int  // of its column in CSV; 0 for none
 	absent  bool // it has no value; value still has its type
 	null    bool // if it is absent, JSON has null instead of leaving it out
-	rank    int  // of its column in CSV; 0 for none
 	unknown bool // see Partial
 }
 

@@ -10,11 +10,10 @@ import (
 // Quote returns the shortest text that Parse reads back as this one word, byte for byte. It is one line of
 // Printable text, whatever the word holds.
 func Quote(word string) string {
-	printable := Printable(word)
 	switch {
-	case printable && isBare(word):
+	case isBare(word):
 		return word
-	case printable && !strings.Contains(word, "'"):
+	case Printable(word) && !strings.Contains(word, "'"):
 		return "'" + word + "'"
 	}
 	return `"` + inDoubleQuotes(word) + `"`
@@ -37,10 +36,25 @@ func inDoubleQuotes(word string) string {
 	return text
 }
 
-// isBare reports whether a printable word needs no quotes.
+// isBare reports whether a word needs no quotes. It reads a word of ASCII only once, because a list has many.
 func isBare(word string) bool {
-	return word != "" && !strings.ContainsAny(word, special) && !operator(word[0]) && FindLookalike(word) == ""
+	var all byte // the bits of all bytes
+	for _, c := range []byte(word) {
+		if needsQuotes[c] {
+			return false
+		}
+		all |= c
+	}
+	return word != "" && !operator(word[0]) && (all < utf8.RuneSelf || (Printable(word) && FindLookalike(word) == ""))
 }
+
+// needsQuotes has the characters of ASCII that are special or not printable.
+var needsQuotes = func() (table [256]bool) {
+	for c := range rune(utf8.RuneSelf) {
+		table[c] = c < ' ' || c > '~' || strings.ContainsRune(special, c)
+	}
+	return table
+}()
 
 // special are the characters that mean something outside quotes.
 const special = " ;'\"\\#$"

@@ -170,3 +170,19 @@ func TestTailEndsTheWord(t *testing.T) {
 		}
 	})
 }
+
+// isBare has a table of its own, which must agree with the rules for all other text.
+func TestBareWordsFollowTheRules(t *testing.T) {
+	t.Parallel()
+	for c := range 256 {
+		for _, rest := range []string{"", "a", "é", "\u00a0", "\u200b"} {
+			one := string([]byte{byte(c)})
+			for _, word := range []string{one + rest, rest + one} {
+				isOrdinary := Printable(word) && !strings.ContainsAny(word, special) && FindLookalike(word) == ""
+				if want := isOrdinary && !operator(word[0]); isBare(word) != want {
+					t.Errorf("isBare(%q) is not %t", word, want)
+				}
+			}
+		}
+	}
+}

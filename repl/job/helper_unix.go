@@ -32,7 +32,7 @@ func init() {
 	setName(os.Args[0])
 	// A helper survives these signals. It catches them, because the program would inherit that they are ignored.
 	stops := []os.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU}
-	signal.Notify(make(chan os.Signal, 1), slices.Concat(endingSignals(), stops, []os.Signal{syscall.SIGPIPE})...)
+	signal.Notify(unread, slices.Concat(endingSignals(), stops, []os.Signal{syscall.SIGPIPE, syscall.SIGWINCH})...)
 	go func() { // an initializer is locked to its thread, which makes each wait expensive
 		socket := socketFile(fd)
 		helpers[os.Args[0]](receive[order](gob.NewDecoder(socket)), gob.NewEncoder(socket))

@@ -47,6 +47,9 @@ type job struct {
 	stopAlone bool
 }
 
+// unread keeps signals caught between jobs, because Go switches threads several times to begin or stop catching one.
+var unread = make(chan os.Signal, 1)
+
 // endingSignals returns the signals that would end this process.
 func endingSignals() []os.Signal {
 	return notIgnored(syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGHUP)
@@ -57,7 +60,9 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 		return 0, err
 	}
 	j := &job{Series: terms.Series, given: signals, own: make(chan os.Signal, 8), echoes: make(map[os.Signal]int)}
-	signal.Notify(j.own, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM, syscall.SIGWINCH)
+	harmless := []os.Signal{syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM, syscall.SIGWINCH}
+	signal.Notify(unread, harmless...) // Go discards them also if nobody catches them
+	signal.Notify(j.own, harmless...)
 	defer signal.Stop(j.own)
 	j.releaseStop = catchStop(j.own)
 	defer func() { j.releaseStop() }()

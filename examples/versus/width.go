@@ -156,9 +156,10 @@ func (d *desk) empty(ctx context.Context) error {
 			return err
 		})
 	})
-	_, put := conn.Put(ctx, "a", "") // so that there is a new revision to compact at
-	deleted, err := conn.Delete(ctx, "", clientv3.WithPrefix())
-	if err := cmp.Or(revoked, put, err); err != nil {
+	_, cleared := conn.Delete(ctx, "", clientv3.WithPrefix())
+	_, put := conn.Put(ctx, "a", "") // for a new revision to compact at; kv compacts a large deletion by itself
+	deleted, err := conn.Delete(ctx, "a")
+	if err := cmp.Or(revoked, cleared, put, err); err != nil {
 		return err
 	}
 	d.revision = deleted.Header.Revision

@@ -27,13 +27,13 @@ var commandsWithoutRow = map[string]string{
 var callsWithoutRow = map[string]string{
 	"it sends no request": "Addresses, Clone, Close, Credentials, LimitOutage, Reconnect, Resolve, SavedCredentials, " +
 		"String, Timeout",
-	"it sends the request of another row": "Grant, GrantMigrated, IsEtcd, Leases, MembersAt",
+	"it sends the request of another row": "Grant, GrantMigrated, IsEtcd, Leases, MembersAt, RevisionAt",
 	"a command with a row does little but call it": "AddUser, BackupState, CheckLinks, CheckPeers, Compact, " +
-		"CreateToken, Events, LeaseInfo, RecordBackup, RemoveUser, SetGrants, Settings, Snapshot, Trace, " +
-		"TransferLeadership, Users",
+		"CreateToken, DemoteMember, Events, LeaseInfo, PromoteMember, RecordBackup, RemoveUser, RevisionAgo, " +
+		"SetGrants, Settings, Snapshot, Trace, TransferLeadership, Users",
 	"it waits for a change":                                    "Changed",
 	"it needs a new cluster":                                   "AdvanceRevision",
-	"it moves all data, as the groups restart and catch-up do": "AddMember, RemoveMember",
+	"it moves all data, as the groups restart and catch-up do": "AddLearner, AddMember, RemoveMember",
 	"it needs kv's own CA, and this program has another":       "Renew",
 }
 

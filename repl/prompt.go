@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"kv/internal/wait"
 	"kv/node/playground"
 	"kv/repl/condition"
 	"kv/repl/print"
@@ -77,12 +78,7 @@ func (p *prompt) close() {
 }
 
 // refresh asks for an update now. It does not wait for it.
-func (p *prompt) refresh() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
+func (p *prompt) refresh() { wait.Nudge(p.wake) }
 
 func (p *prompt) run(ctx context.Context, c condition.Condition) {
 	defer close(p.done)

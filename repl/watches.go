@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/wait"
 	"kv/repl/session"
 )
 
@@ -31,12 +32,7 @@ type watchFeed struct {
 func showWatches(watches *session.Watches, above func(string), refresh func()) *watchFeed {
 	f := &watchFeed{watches: watches, above: above, refresh: refresh, closing: make(chan struct{})}
 	ready := make(chan struct{}, 1)
-	watches.Notify(func() {
-		select {
-		case ready <- struct{}{}:
-		default:
-		}
-	})
+	watches.Notify(func() { wait.Nudge(ready) })
 	f.feeding.Go(func() {
 		for {
 			select {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"kv/internal/wait"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -68,12 +69,7 @@ func (s *stream) last(cluster string) *batch {
 	return b
 }
 
-func (s *stream) notify() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *stream) notify() { wait.Nudge(s.wake) }
 
 // await waits for the end of a call, its timer or ctx. It reports whether the member may have
 // received the call. After errOverdue the call is still on the stream.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	"kv/node/fsm"
 	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
@@ -218,10 +219,8 @@ func (b *batcher) enqueue(ctx context.Context, batch *Batch) {
 	}
 	select {
 	case b.queue <- batch:
-		select {
-		case <-b.closed: // run may have looked into the queue for the last time
+		if wait.IsClosed(b.closed) { // run may have looked into the queue for the last time
 			b.drain()
-		default:
 		}
 	case <-b.closed:
 		b.waiting.Add(-int64(len(batch.Ends)))
@@ -351,10 +350,7 @@ func (b *batcher) completeAll() {
 			batch.complete(own)
 		}
 		b.open.Add(-1)
-		select {
-		case b.freed <- struct{}{}:
-		default:
-		}
+		wait.Nudge(b.freed)
 	}
 }
 

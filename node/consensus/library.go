@@ -261,10 +261,7 @@ func (l *library) replace() error {
 // may be waiting for the caller.
 func (l *library) reportStuck(i *instance, why string) {
 	i.stuck.Store(&why)
-	select {
-	case l.stuck <- struct{}{}:
-	default: // it is about to be replaced
-	}
+	wait.Nudge(l.stuck)
 }
 
 // raft returns the library's node, which may have ended. It is nil before start.

@@ -133,12 +133,7 @@ func (k *lineageKeeper) installed(snapshot raft.SnapshotMeta) {
 	k.record.Install(last, lineageMembers(snapshot.Configuration), k.offered.Swap(nil))
 }
 
-func (k *lineageKeeper) notify() {
-	select {
-	case k.changed <- struct{}{}:
-	default:
-	}
-}
+func (k *lineageKeeper) notify() { wait.Nudge(k.changed) }
 
 func lineageMembers(c raft.Configuration) (members []*kvv1.LineageMember) {
 	for _, s := range serversOf(c) {

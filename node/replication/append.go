@@ -183,7 +183,7 @@ func (r *Replicator) appendOnce(f *follower, link Link, args *raft.AppendEntries
 	in.LeaderCommitIndex = r.member.Durable(in.GetLeaderCommitIndex())
 	r.describeLog(f, in)
 	if len(args.Entries) == 0 {
-		defer nudge(r.commits) // sendCommit sends nothing meanwhile
+		defer wait.Nudge(r.commits) // sendCommit sends nothing meanwhile
 		f.idle.Lock()
 		defer f.idle.Unlock()
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	kvv1 "kv/proto/kv/v1"
+
+	"kv/internal/wait"
 )
 
 // commitDelay is how long the leader waits for another append that tells a follower the commit index, before it sends one
@@ -18,7 +20,7 @@ const commitDelay = 10 * time.Millisecond
 func (r *Replicator) Committed(index uint64) {
 	for old := r.committed.Load(); old < index; old = r.committed.Load() {
 		if r.committed.CompareAndSwap(old, index) {
-			nudge(r.commits)
+			wait.Nudge(r.commits)
 			return
 		}
 	}
@@ -27,7 +29,7 @@ func (r *Replicator) Committed(index uint64) {
 // Reading records that reads at a follower wait for an index.
 func (r *Replicator) Reading(id raft.ServerID, index uint64) {
 	if f := r.followers.get(id); f != nil && f.reading(index) {
-		nudge(r.commits)
+		wait.Nudge(r.commits)
 	}
 }
 
@@ -54,7 +56,7 @@ func (f *follower) lacksCommit(committed uint64) (lacks, awaited, quiet bool) {
 func (r *Replicator) answered(f *follower, in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntriesResponse) {
 	f.answered(in, out)
 	if lacks, _, _ := f.lacksCommit(r.committed.Load()); lacks {
-		nudge(r.commits)
+		wait.Nudge(r.commits)
 	}
 }
 

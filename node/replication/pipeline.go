@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -77,7 +78,7 @@ type message struct {
 
 // openPipeline sends a follower what follows an entry, unless a pipeline does that already.
 func (r *Replicator) openPipeline(f *follower, link Link, index, term uint64) {
-	if _, old := f.current(); r.cfg.Log == nil || old != nil && old.continues(index) && !isClosed(old.ended) {
+	if _, old := f.current(); r.cfg.Log == nil || (old != nil && old.continues(index) && !wait.IsClosed(old.ended)) {
 		return
 	}
 	p := &pipeline{
@@ -109,7 +110,7 @@ func (r *Replicator) Pace(id raft.ServerID) time.Duration {
 func (r *Replicator) Appended() {
 	r.followers.each(func(f *follower) {
 		if _, p := f.current(); p != nil {
-			nudge(p.wake)
+			wait.Nudge(p.wake)
 		}
 	})
 }
@@ -130,7 +131,7 @@ func (p *pipeline) confirm(args *raft.AppendEntriesRequest, resp *raft.AppendEnt
 	if !p.continues(args.PrevLogEntry) {
 		return false
 	}
-	nudge(p.wake)
+	wait.Nudge(p.wake)
 	confirmed := p.await(max(args.PrevLogEntry+1, args.LeaderCommitIndex))
 	if confirmed <= args.PrevLogEntry {
 		return false
@@ -147,7 +148,7 @@ func (p *pipeline) confirm(args *raft.AppendEntriesRequest, resp *raft.AppendEnt
 // await returns the last confirmed index once it has reached an index, or the pipeline has ended.
 func (p *pipeline) await(index uint64) uint64 {
 	for {
-		ended := isClosed(p.ended)
+		ended := wait.IsClosed(p.ended)
 		p.mu.Lock()
 		confirmed := p.confirmed
 		p.mu.Unlock()
@@ -305,6 +306,6 @@ func (p *pipeline) pop() {
 	} else {
 		p.watchdog.expect(p.r.Timeouts.Append, TimeToSend(p.bytes))
 	}
-	nudge(p.progress)
-	nudge(p.wake)
+	wait.Nudge(p.progress)
+	wait.Nudge(p.wake)
 }

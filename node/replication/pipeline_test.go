@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
+
+	"kv/internal/wait"
 )
 
 // Entries travel before Raft asks for it, and while earlier ones have no answer. Raft learns of each answer at once, but
@@ -79,7 +81,7 @@ func TestPipelineEndsWithItsTerm(t *testing.T) {
 		}
 		p.leader.Appended()
 		p.expectNoRequest("the pipeline of term 2 has sent an entry that it read in term 3")
-		if pl := p.pipeline(); !isClosed(pl.ended) || pl.confirmed != 1 {
+		if pl := p.pipeline(); !wait.IsClosed(pl.ended) || pl.confirmed != 1 {
 			p.Fatal("the pipeline outlasts its term")
 		}
 	})
@@ -92,7 +94,7 @@ func TestPipelineEndsWithItsLink(t *testing.T) {
 			p.Fatal(err)
 		}
 		synctest.Wait()
-		if !isClosed(p.pipeline().ended) {
+		if !wait.IsClosed(p.pipeline().ended) {
 			p.Fatal("the pipeline to the old address runs on")
 		}
 	})

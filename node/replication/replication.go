@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/wait"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -196,7 +197,7 @@ func (r *Replicator) Wait() { r.running.Wait() }
 func (r *Replicator) spawn(do func()) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if isClosed(r.stopped) {
+	if wait.IsClosed(r.stopped) {
 		return false
 	}
 	r.running.Go(do)
@@ -215,21 +216,4 @@ func (r *Replicator) LocalAddr() raft.ServerAddress { return r.cfg.Address }
 // header is what Raft puts into its own messages.
 func (r *Replicator) header() raft.RPCHeader {
 	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(r.cfg.ID), Addr: []byte(r.cfg.Address)}
-}
-
-// nudge wakes the goroutine that waits on a channel with a buffer of one, now or when it waits next.
-func nudge(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
-}
-
-func isClosed(ch <-chan struct{}) bool {
-	select {
-	case <-ch:
-		return true
-	default:
-		return false
-	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/wait"
 	"kv/node/auth"
 	"kv/node/connlimit"
 	kvv1 "kv/proto/kv/v1"
@@ -87,12 +88,7 @@ func (s *callStream) run() error {
 	}
 }
 
-func (s *callStream) notify() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *callStream) notify() { wait.Nudge(s.wake) }
 
 // refuse starts no further calls.
 func (s *callStream) refuse() {

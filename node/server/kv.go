@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"kv/internal/wait"
 	"kv/node/auth"
 	"kv/node/bounds"
 	"kv/node/consensus"
@@ -138,12 +139,10 @@ func (s *KV) await(ctx context.Context, c *call) error {
 	if c.abandon() {
 		return notStarted(err)
 	}
-	select {
-	case <-done:
+	if wait.IsClosed(done) {
 		return nil
-	default:
-		return err
 	}
+	return err
 }
 
 // respond makes resp a shallow copy of a response with a header. The state machine may keep the

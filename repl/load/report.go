@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"kv/internal/wait"
 )
 
 // Report has the results of a load. Its JSON names do not change; new ones may be added.
@@ -114,12 +116,10 @@ func settingsOf(c *Config) Settings {
 
 // now is the time since the start; after the load has ended it stands still.
 func (l *Load) now() time.Duration {
-	select {
-	case <-l.done:
+	if wait.IsClosed(l.done) {
 		return l.ended
-	default:
-		return min(time.Since(l.start), l.end)
 	}
+	return min(time.Since(l.start), l.end)
 }
 
 // Report returns the results so far.

@@ -147,12 +147,7 @@ func (c *collector) followCluster() {
 }
 
 // lookSoon is called when an answer of a member shows that the last look is out of date.
-func (c *collector) lookSoon() {
-	select {
-	case c.changed <- struct{}{}:
-	default:
-	}
-}
+func (c *collector) lookSoon() { wait.Nudge(c.changed) }
 
 // adopt takes over the facts of a look, and begins to ask the members that are new in them.
 func (c *collector) adopt(m condition.Facts) {

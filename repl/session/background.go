@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"kv/client"
+	"kv/internal/wait"
 	"kv/internal/words"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -85,10 +86,7 @@ func (w *Watches) SetIdle(idle bool) {
 // release lets the watches that wait for room try again. w.mu is held.
 func (w *Watches) release() {
 	for _, one := range w.running {
-		select {
-		case one.retry <- struct{}{}:
-		default:
-		}
+		wait.Nudge(one.retry)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/internal/wait"
 	"kv/repl/command"
 )
 
@@ -33,11 +34,7 @@ func BeginWrite(env *command.Env, name string, began time.Time) (succeeded func(
 		held, holdChanged = env.Playground.Network().Clock().State()
 	}
 	return func() {
-		select {
-		case <-holdChanged:
-			held = true
-		default:
-		}
+		held = held || wait.IsClosed(holdChanged)
 		command.Of[lastWrite](env.State).Store(&Write{Command: name, Began: began, Ended: time.Now(), Held: held})
 	}
 }

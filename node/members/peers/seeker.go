@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/wait"
 	"kv/node/auth"
 	"kv/node/members/join"
 	kvv1 "kv/proto/kv/v1"
@@ -176,8 +177,5 @@ func (s *Seeker) accept(invitation *kvv1.Invitation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.inviter = canonical(invitation.GetFrom())
-	select {
-	case s.invited <- struct{}{}:
-	default:
-	}
+	wait.Nudge(s.invited)
 }

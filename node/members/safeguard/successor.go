@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/internal/wait"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -42,10 +43,8 @@ func (f *Forks) judgeSuccessor(other *kvv1.LogSummary) {
 		f.noteCopy(found)
 		return
 	}
-	select {
-	case <-f.ended: // that may be why the survivor did not answer
+	if wait.IsClosed(f.ended) { // that may be why the survivor did not answer
 		return
-	default:
 	}
 	if err := f.mark.setSuccessors(append(known, found)); err != nil {
 		f.Logger.Error("cannot mark the data directory: do not restart this member", "error", err)

@@ -92,14 +92,7 @@ func keyValuesOf(kvs []*kvv1.KeyValue) (out []KeyValue) {
 type Range struct{ From, To string }
 
 // Prefix returns the range of the keys that begin with p; "" is all keys.
-func Prefix(p string) Range {
-	for i := len(p) - 1; i >= 0; i-- {
-		if p[i] != 0xff {
-			return Range{From: p, To: p[:i] + string([]byte{p[i] + 1})}
-		}
-	}
-	return Range{From: p}
-}
+func Prefix(p string) Range { return Range{From: p, To: kvv1.PrefixEnd(p)} }
 
 // Contains reports whether key is in the range.
 func (r Range) Contains(key string) bool { return key >= r.From && (r.To == "" || key < r.To) }

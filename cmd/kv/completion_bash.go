@@ -3,6 +3,8 @@ package main
 import (
 	"slices"
 	"strings"
+
+	"kv/repl/keyspace"
 )
 
 // bashLine is a line of bash up to the cursor. bash inserts a candidate as it is, and replaces only the end of the last
@@ -109,10 +111,4 @@ func (l bashLine) escape(word string) string {
 }
 
 // commonStart returns the bytes that all texts begin with.
-func commonStart(texts []string) string {
-	first, last := slices.Min(texts), slices.Max(texts)
-	for !strings.HasPrefix(last, first) {
-		first = first[:len(first)-1]
-	}
-	return first
-}
+func commonStart(texts []string) string { return keyspace.Shared(slices.Min(texts), slices.Max(texts)) }

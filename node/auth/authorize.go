@@ -135,18 +135,8 @@ func (k keys) havePrefix(prefix []byte) bool {
 	if k.within == nil {
 		return bytes.HasPrefix(k.key, prefix)
 	}
-	to, end := k.within.GetTo(), prefixEnd(prefix)
-	return bytes.HasPrefix(k.within.GetFrom(), prefix) && (end == nil || len(to) > 0 && bytes.Compare(to, end) <= 0)
-}
-
-// prefixEnd returns the first key after all keys with a prefix, nil if there is none.
-func prefixEnd(prefix []byte) []byte {
-	for i, b := range slices.Backward(prefix) {
-		if b < 0xff {
-			return append(prefix[:i:i], b+1)
-		}
-	}
-	return nil
+	to, end := string(k.within.GetTo()), kvv1.PrefixEnd(string(prefix))
+	return bytes.HasPrefix(k.within.GetFrom(), prefix) && (end == "" || (to != "" && to <= end))
 }
 
 func (k keys) String() string {
@@ -157,7 +147,7 @@ func (k keys) String() string {
 		return "all keys"
 	case string(to) == string(from)+"\x00":
 		return fmt.Sprintf("%.100q", from)
-	case bytes.Equal(to, prefixEnd(from)):
+	case string(to) == kvv1.PrefixEnd(string(from)):
 		return fmt.Sprintf("all keys with the prefix %.100q", from)
 	case len(to) == 0:
 		return fmt.Sprintf("all keys from %.100q on", from)

@@ -52,19 +52,9 @@ func (s *state) granted(l *lease, user uint64, prefixes func(*kvv1.Grants) [][]b
 		if i < 0 {
 			return false
 		}
-		if from = prefixEnd(string(grants[i])); from == "" {
+		if from = kvv1.PrefixEnd(string(grants[i])); from == "" {
 			return true
 		}
 	}
 	return false
-}
-
-// prefixEnd returns the first key after all keys with a prefix, "" if there is none.
-func prefixEnd(prefix string) string {
-	for i := len(prefix) - 1; i >= 0; i-- {
-		if prefix[i] < 0xff {
-			return prefix[:i] + string([]byte{prefix[i] + 1})
-		}
-	}
-	return ""
 }

@@ -55,16 +55,3 @@ func StateError(m *fsm.Machine, err error) error {
 		return kverr.ErrInternal.WithCause(err)
 	}
 }
-
-// conflict says which mod revision a key has instead of the expected one; 0 means that it does not exist.
-func conflict(is, expected uint64) error {
-	e := kverr.ErrConflict.WithRevision(is)
-	switch {
-	case is == 0:
-		return e.Withf("the key does not exist, but revision %d was expected", expected)
-	case expected == 0:
-		return e.Withf("the key already exists, at revision %d", is)
-	default:
-		return e.Withf("the key is at revision %d, but revision %d was expected", is, expected)
-	}
-}

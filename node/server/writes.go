@@ -98,7 +98,8 @@ func (s *KV) setResult(c *call, r *fsm.Result, applied uint64) {
 		c.response, c.revision, c.applied = r.Response, r.Revision, applied
 	case fsm.ErrConflict:
 		key := r.Response.(interface{ GetPrev() *kvv1.KeyValue }).GetPrev()
-		c.err = conflict(key.GetModRevision(), c.request.(interface{ GetIfModRevision() uint64 }).GetIfModRevision())
+		expected := c.request.(interface{ GetIfModRevision() uint64 }).GetIfModRevision()
+		c.err = kverr.Conflict(key.GetModRevision(), expected)
 	default:
 		c.err = StateError(s.Machine, r.Err)
 	}

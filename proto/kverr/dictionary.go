@@ -186,6 +186,19 @@ func Overloaded(text string) *Error {
 	return ErrOverloaded.Withf("%s", text).WithRetryAfter(shortest + rand.N(longest-shortest))
 }
 
+// Conflict says which mod revision a key has instead of the expected one; 0 means that it does not exist.
+func Conflict(is, expected uint64) error {
+	e := ErrConflict.WithRevision(is)
+	switch {
+	case is == 0:
+		return e.Withf("the key does not exist, but revision %d was expected", expected)
+	case expected == 0:
+		return e.Withf("the key already exists, at revision %d", is)
+	default:
+		return e.Withf("the key is at revision %d, but revision %d was expected", is, expected)
+	}
+}
+
 // dictionary has the entries by reason. It is complete when the package is initialized.
 var dictionary map[string]*Error
 

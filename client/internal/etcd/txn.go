@@ -193,21 +193,9 @@ func (s server) write(ctx context.Context, key []byte, expected *uint64, op *kvv
 	case len(resp.Responses) != 1:
 		return nil, nil, errors.New("the answer does not match the request")
 	case !resp.Succeeded && expected != nil:
-		return nil, nil, conflict(resp.Responses[0].GetGet().GetKv().GetModRevision(), *expected)
+		return nil, nil, kverr.Conflict(resp.Responses[0].GetGet().GetKv().GetModRevision(), *expected)
 	}
 	return resp.Header, resp.Responses[0], nil
-}
-
-func conflict(actual, expected uint64) error {
-	e := kverr.ErrConflict.WithRevision(actual)
-	switch {
-	case actual == 0:
-		return e.Withf("the key does not exist, but revision %d was expected", expected)
-	case expected == 0:
-		return e.Withf("the key already exists, at revision %d", actual)
-	default:
-		return e.Withf("the key is at revision %d, but revision %d was expected", actual, expected)
-	}
 }
 
 func (s server) put(ctx context.Context, r *kvv1.PutRequest) (*kvv1.PutResponse, error) {

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -50,13 +51,5 @@ func prefixOf(p *authpb.Permission) (prefix []byte, ok bool) {
 	if bytes.Equal(p.Key, noEnd) && bytes.Equal(p.RangeEnd, noEnd) {
 		return []byte{}, true
 	}
-	end := bytes.Clone(p.Key)
-	for len(end) > 0 && end[len(end)-1] == 0xff {
-		end = end[:len(end)-1]
-	}
-	if len(end) == 0 {
-		return p.Key, bytes.Equal(p.RangeEnd, noEnd)
-	}
-	end[len(end)-1]++
-	return p.Key, bytes.Equal(p.RangeEnd, end)
+	return p.Key, string(p.RangeEnd) == cmp.Or(kvv1.PrefixEnd(string(p.Key)), string(noEnd))
 }

@@ -24,7 +24,6 @@ type attempts struct {
 	// refusal has ended this round early: a member has asked for a pause. It is nil if none has.
 	refusal *kverr.Error
 
-	count      int          // of failed attempts
 	failures   []failure    // one for each address, in the order of the first attempts
 	best       *kverr.Error // the last error that came from a member
 	unknown    bool         // an attempt may have been successful
@@ -65,7 +64,6 @@ func (a *attempts) pause() time.Duration {
 // fail notes the error of an address.
 func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	a.tried = append(a.tried, address)
-	a.count++
 	if i := slices.IndexFunc(a.failures, func(f failure) bool { return f.address == address }); i >= 0 {
 		if a.best == a.failures[i].err && errors.Is(a.best, errSlowDNS) { // the lookup has ended, or e says the same
 			a.best = nil

@@ -43,6 +43,8 @@ diff
 snapshot
 settings
 transfer n2
+demote n3 -y
+promote n3
 events
 log
 timeline

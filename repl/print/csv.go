@@ -50,7 +50,9 @@ func (p *Printer) csv(v any, e encoder) error {
 // appendCells appends the columns of a row. A key or value has two, since the header is printed before the data is
 // seen: NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
 func (e encoder) appendCells(names, cells []string, row []field) (_, _ []string, err error) {
-	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(cmp.Or(a.rank, unranked), cmp.Or(b.rank, unranked)) })
+	slices.SortStableFunc(row, func(a, b field) int {
+		return cmp.Compare(cmp.Or(a.rank, unranked), cmp.Or(b.rank, unranked))
+	})
 	for _, f := range row {
 		data, isBytes := f.bytes()
 		switch {

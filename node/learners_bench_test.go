@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -18,7 +19,8 @@ func BenchmarkFarLearners(b *testing.B) {
 	var latencies [2][]time.Duration
 	for b.Loop() {
 		for i, cl := range clients {
-			time.Sleep(5 * time.Millisecond) // the followers of the other cluster have applied its write
+			// With a fixed pause, each put could meet the learners' work on an earlier one.
+			time.Sleep(3*time.Millisecond + rand.N(5*time.Millisecond))
 			began := time.Now()
 			must(cl.Put(b.Context(), "k", make([]byte, 256)))
 			latencies[i] = append(latencies[i], time.Since(began))

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 )
 
@@ -57,9 +58,11 @@ func tuneCollector(ctx context.Context, garbage uint64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
+	var ended atomic.Bool // a cleanup must not touch a context of a test in virtual time
+	context.AfterFunc(ctx, func() { ended.Store(true) })
 	percent := defaultPercent
 	afterCollection(func() bool {
-		if ctx.Err() != nil {
+		if ended.Load() {
 			debug.SetGCPercent(defaultPercent)
 			return false
 		}

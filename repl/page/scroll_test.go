@@ -48,7 +48,7 @@ func (w window) keepsScrollingOfThePerson(t *testing.T) {
 	w.enter("every 200ms put k 1")
 	w.shows("#output .running", "revision.*Cancel")
 	w.enter("every 200ms history k -limit 1000")
-	w.shows("#output .running:last-child", "history.*REVISION.*Cancel")
+	w.shows("#output .running:last-child", "history.*WHEN.*Cancel")
 
 	browse.Eval[any](w.Page, output+".scrollTop = 0")
 	awaitGrowth()

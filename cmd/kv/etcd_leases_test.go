@@ -50,7 +50,7 @@ func TestKeysOnlyDeniesNoLeaseOnEtcd(t *testing.T) {
 	// An older etcd tells the leases, so the empty cell of b says truly that it has none.
 	on(t, address, "put b 1").expect(t, 0)
 	listed := on(t, address, "list -keys-only -o csv")
-	if !regexp.MustCompile(`,1,unknown,\d+\nb.*,1,unknown,|,1,\d+,\d+\nb.*,1,,`).MatchString(listed.out) {
+	if !regexp.MustCompile(`,1,unknown,\d+,,\nb.*,1,unknown,|,1,\d+,\d+,,\nb.*,1,,`).MatchString(listed.out) {
 		t.Errorf("the leases, which follow the versions, are neither right nor unknown: %s", listed.out)
 	}
 }

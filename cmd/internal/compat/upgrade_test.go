@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -260,7 +261,8 @@ func (u *upgrade) expectRefusal(m *member) {
 		node.start(u.release, flags)
 		err := node.process.Wait()
 		log, _ := os.ReadFile(node.logFile())
-		if node.process = nil; err == nil || !strings.Contains(strings.ToLower(string(tail(log))), "upgrade") {
+		node.process = nil
+		if err == nil || !regexp.MustCompile(`(?is)error: .*(too old|newer version)`).Match([]byte(tail(log))) {
 			u.t.Errorf("the release as %s ends with %v:\n%s", node.name, err, tail(log))
 		}
 	}

@@ -94,7 +94,7 @@ func TestRemovalDuringAReplacementGivesNoVote(t *testing.T) {
 		n4.Kill()
 		time.Sleep(2 * time.Second) // the leader misses its answers
 		checksLeft.Store(2)         // it checks the node a second time under the lock of all changes
-		n4 = openLearner(t)
+		openLearner(t)
 		<-replacing
 		_, err := cl.RemoveMember(within(t), "n4")
 		check(t, err)

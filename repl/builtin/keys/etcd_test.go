@@ -21,7 +21,9 @@ var otherOnEtcd = []struct {
 	// No version has a time.
 	{regexp.MustCompile(`"modified_at":("MOMENT"|null)`), `"modified_at":T`},
 	{regexp.MustCompile(`(?m)  (TIME ago|not recorded|CLOCK)|MOMENT(,)$`), "$2"},
-	// The lease of a put with a TTL outlives its key.
+	{regexp.MustCompile(`no revision is known for that time: .*|etcd does not record times, .*`), "no such time"},
+	// The lease of a put with a TTL outlives its key, so a revert can return to it.
+	{regexp.MustCompile(`(?m)^(shop/job  1  6  3)  [24]$`), "$1"},
 	{regexp.MustCompile(` It cannot bring back 1 expiring key\.`), ""},
 	// The first notice may come before etcd has replayed the history.
 	{regexp.MustCompile(`(?m)^progress\t\d+$`), "progress"},

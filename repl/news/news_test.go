@@ -97,6 +97,19 @@ func TestUnseenLeaderEndsOutage(t *testing.T) {
 	}
 }
 
+func TestHiccupOfANewLeaderIsNoOutage(t *testing.T) {
+	t.Parallel()
+	p := prompt{now: time.Now()}
+	p.see("Lff", time.Minute)
+	p.see("fxx", 9*time.Second)
+	p.see("fLf", 100*time.Millisecond)
+	p.see("cLc", 900*time.Millisecond)
+	p.see("fLf", time.Minute)
+	if told := strings.Join(p.told, " "); !strings.Contains(told, "n2 leads now, after about 9 s") {
+		t.Errorf("the news is %q", told)
+	}
+}
+
 func TestOutageAfterAFrozenLeaderIsALowerBound(t *testing.T) {
 	t.Parallel()
 	p := prompt{now: time.Now()}

@@ -16,6 +16,7 @@ type outage struct {
 	// first and last are when the cluster was seen without a leader; zero while it has one.
 	first, last time.Time
 	term        uint64 // of the last condition that has shown one
+	ledTerm     uint64 // of the last condition that has shown a leader with a majority
 	sawStart    bool   // the condition right before first had a leader, whose loss was noticed at once
 	watching    bool   // nothing was missed since the last condition
 	hadMajority bool   // the last condition without a leader had enough voters to elect one in its term
@@ -30,10 +31,10 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 	switch {
 	case c.Outlook() > condition.NoLeader:
 		length, skipsTerm := o.length, o.skipsTerm
-		if c.Term != o.term || !o.first.IsZero() {
+		if c.Term != o.ledTerm { // a leader that has only lacked its majority for a while was not lost
 			length, skipsTerm = o.measure(now, c.Term), c.Term > o.term+1
 		}
-		*o = outage{term: c.Term, watching: true, length: length, skipsTerm: skipsTerm}
+		*o = outage{term: c.Term, ledTerm: c.Term, watching: true, length: length, skipsTerm: skipsTerm}
 	case c.Outlook() == condition.NoAnswer, c.MayHideLeader():
 		o.watching = false
 	default:

@@ -52,7 +52,8 @@ var claimsOnWrites = []claim{
 		}, noticing},
 	{"a link is broken", says(`not all members reach each other`),
 		func(m moment, _ said) bool {
-			return count(m.voters, func(name string) bool { return m.leastContacts(name) < len(m.voters) }) > 0
+			isCut := func(name string) bool { return m.leastContacts(name) < len(m.voters) }
+			return count(m.voters, isCut) > 0 || m.hasCutLearner()
 		}, noticing},
 	{"another cluster answers", says(`[Aa]nother cluster answers`),
 		func(m moment, _ said) bool { return m.replaced }, noticing},

@@ -24,6 +24,14 @@ func (m moment) leastContacts(name string) int {
 	return count(m.voters, func(voter string) bool { return m.inContact(name, voter) })
 }
 
+// hasCutLearner reports whether a node that may be a learner is not surely in contact with each node.
+func (m moment) hasCutLearner() bool {
+	return slices.ContainsFunc(m.names(), func(a string) bool {
+		isCut := func(b string) bool { return !m.inContact(a, b) || !m.inContact(b, a) }
+		return m.members[a].wasLearner && slices.ContainsFunc(m.names(), isCut)
+	})
+}
+
 func (m moment) inContact(a, b string) bool {
 	return m.surelyLinked(a, b) && !m.mayBeBusy(b) && !m.mayFallSilent(a) && !m.mayFallSilent(b)
 }

@@ -108,7 +108,9 @@ func killLeaders(t *testing.T, c *Cluster, kills *atomic.Int64, step int64, writ
 	t.Helper()
 	for {
 		next, leader := writes()+step, ""
-		waitFor(t, c, "more writes", func() bool { return writes() >= next || done() })
+		for seen := writes(); seen < next && !done(); seen = writes() { // a busy machine is slow, but does not stall
+			waitFor(t, c, "more writes", func() bool { return writes() > seen || done() })
+		}
 		waitFor(t, c, "a leader", func() bool { leader = c.Leader(); return leader != "" || done() })
 		if done() {
 			return

@@ -23,6 +23,9 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	ctx, stop := editor.interruptible(ctx)
 	defer stop()
 	tuning.TuneCommand(ctx)
+	if c.Paged && s.out == os.Stdout { // with other streams, the command shares its process
+		tuning.UseOneProcessor()
+	}
 	shared := command.Of[connection](session.Env.State)
 	shared.ctx = ctx
 	person := &singlePerson{editor: editor, ctx: ctx, command: c, connection: shared, wasTyped: s.typed()}

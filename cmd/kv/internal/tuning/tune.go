@@ -30,6 +30,14 @@ func gcPercent(live, garbage uint64) int {
 // TuneCommand adapts the garbage collector to a single command such as `list`, until ctx ends.
 func TuneCommand(ctx context.Context) { tuneCollector(ctx, commandGarbage) }
 
+// UseOneProcessor is for a process that reads one page of keys after the other, unless GOMAXPROCS is set. With more
+// processors, each message wakes a thread that finds no work, and a long list takes a seventh more processor time.
+func UseOneProcessor() {
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(1)
+	}
+}
+
 // TuneGC adapts the garbage collector to the size of the data, unless GOGC is set, and
 // returns unused memory to the system while the process is idle, until ctx ends.
 func TuneGC(ctx context.Context) {

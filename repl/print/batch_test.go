@@ -72,6 +72,25 @@ func TestSlowListAppearsAtOnce(t *testing.T) {
 	})
 }
 
+func TestListIsPrintedLikeAnyOtherSequence(t *testing.T) {
+	t.Parallel()
+	for _, end := range []error{nil, io.ErrUnexpectedEOF} {
+		things := func(yield func(thing, error) bool) {
+			if yield(thing{}, nil) && yield(thing{}, end) && end != nil {
+				t.Error("the printer goes on after an error")
+			}
+		}
+		for _, format := range []Format{Table, Plain, Unquoted, JSON, JSONLines, CSV} {
+			var got, want strings.Builder
+			err := (&Printer{Out: &got, Format: format}).Value(List[thing](things), 0)
+			_ = (&Printer{Out: &want, Format: format}).Value(iter.Seq2[thing, error](things), 0)
+			if !errors.Is(err, end) || got.String() != want.String() || got.Len() == 0 {
+				t.Errorf("%s: got %q and %v, want %q and %v", format, &got, err, &want, end)
+			}
+		}
+	}
+}
+
 func TestBatchReportsFailedWrite(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{1, 100_000} {

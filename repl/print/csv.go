@@ -27,8 +27,10 @@ func (p *Printer) csv(v any, e encoder) error {
 	w := csv.NewWriter(out)
 	rv := reflect.ValueOf(v)
 	var header, names, cells []string
-	err := each(rv, func(v reflect.Value) (err error) {
-		names, cells, err = e.appendCells(names[:0], cells[:0], e.row(v.Interface()))
+	var row []field
+	err := each(v, func(v any) (err error) {
+		row = e.row(v, row)
+		names, cells, err = e.appendCells(names[:0], cells[:0], row)
 		if err != nil {
 			return err
 		}
@@ -41,7 +43,7 @@ func (p *Printer) csv(v any, e encoder) error {
 	if err != nil || header != nil || !isList(rv) {
 		return err
 	}
-	if header, _, err = e.appendCells(nil, nil, e.row(reflect.Zero(elementOf(rv)).Interface())); err != nil {
+	if header, _, err = e.appendCells(nil, nil, e.row(reflect.Zero(elementOf(rv)).Interface(), nil)); err != nil {
 		return err
 	}
 	return w.WriteAll([][]string{header})
@@ -50,9 +52,7 @@ func (p *Printer) csv(v any, e encoder) error {
 // appendCells appends the columns of a row. A key or value has two, since the header is printed before the data is
 // seen: NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
 func (e encoder) appendCells(names, cells []string, row []field) (_, _ []string, err error) {
-	slices.SortStableFunc(row, func(a, b field) int {
-		return cmp.Compare(cmp.Or(a.rank, unranked), cmp.Or(b.rank, unranked))
-	})
+	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(a.rank, b.rank) })
 	for _, f := range row {
 		data, isBytes := f.bytes()
 		switch {

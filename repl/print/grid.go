@@ -43,8 +43,8 @@ type grid struct {
 	narrow  bool       // the terminal is too narrow: a row is printed as lines
 }
 
-func (g *grid) add(v reflect.Value) error {
-	g.rows = append(g.rows, cells(g.columns, v))
+func (g *grid) add(v any) error {
+	g.rows = append(g.rows, cells(g.columns, reflect.ValueOf(v)))
 	if g.widths == nil && len(g.rows) < measured {
 		return nil
 	}

@@ -18,17 +18,16 @@ import (
 
 // json prints an answer as one object or array. An answer without an end gets an object for each element.
 func (p *Printer) json(v any, e encoder) error {
-	rv := reflect.ValueOf(v)
-	if !isList(rv) || IsEndless(v) {
+	if !IsList(v) || IsEndless(v) {
 		return p.jsonLines(v, e)
 	}
 	before := "[\n"
-	err := each(rv, func(v reflect.Value) error { // one element at a time: a list may be large
+	err := each(v, func(v any) error { // one element at a time: a list may be large
 		if _, err := io.WriteString(p.Out, before); err != nil {
 			return err
 		}
 		before = ",\n"
-		return p.object(v.Interface(), e, "")
+		return p.object(v, e, "")
 	})
 	var verdict *command.VerdictError
 	if err != nil && !errors.As(err, &verdict) {
@@ -44,7 +43,7 @@ func (p *Printer) json(v any, e encoder) error {
 
 // jsonLines prints an object for each element of an answer.
 func (p *Printer) jsonLines(v any, e encoder) error {
-	return each(reflect.ValueOf(v), func(v reflect.Value) error { return p.object(e.row(v.Interface()), e, "\n") })
+	return each(v, func(v any) error { return p.object(e.row(v, nil), e, "\n") })
 }
 
 func (p *Printer) object(v any, e encoder, end string) error {
@@ -64,10 +63,11 @@ type encoder struct {
 	took time.Duration // of the command; 0 if it is not known
 }
 
-// row returns an element of an answer as fields. One that is no record has a single field.
-func (e encoder) row(v any) []field {
+// row returns an element of an answer as fields. One that is no record has a single field. The fields may
+// overwrite room, which is nil or an earlier row.
+func (e encoder) row(v any, room []field) []field {
 	if isRecord(v) {
-		return fieldsOf(v, Duration(e.took))
+		return fieldsOf(v, Duration(e.took), room)
 	}
 	if v != nil && reflect.TypeOf(v).Kind() == reflect.String {
 		return []field{{name: "text", value: Bytes(reflect.ValueOf(v).String())}}
@@ -98,7 +98,7 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 	case rv.Kind() == reflect.Pointer && !rv.IsNil():
 		return e.append(b, rv.Elem().Interface())
 	case isRecord(v):
-		return e.appendObject(b, e.row(v))
+		return e.appendObject(b, e.row(v, nil))
 	case rv.Kind() == reflect.Slice && isList(rv) && !rv.IsNil() && !encodesItself(v):
 		return e.appendArray(b, rv)
 	}

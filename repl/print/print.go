@@ -74,10 +74,15 @@ type Texter interface{ Text() string }
 // of a key. `expect` and `set` see it, too.
 type Plainer interface{ Plain() string }
 
-// Liner is an answer that a script sees as keys and values. quote writes one of them as the format demands.
+// Liner is an answer that a script sees as keys and values. AppendLine appends no newline at the end.
 type Liner interface {
-	Line(quote func(string) string) string
+	AppendLine(line []byte, word AppendWord) []byte
 }
+
+// AppendWord appends a key or a value to a line, with quotes if the format demands them.
+type AppendWord func(line, word []byte) []byte
+
+func appendUnquoted(line, word []byte) []byte { return append(line, word...) }
 
 // rawer is an answer whose text differs in the format Unquoted. Raw includes the last newline, if there is one.
 type rawer interface{ Raw() Raw }
@@ -87,6 +92,21 @@ type viewer interface{ View() any }
 
 // Drawer is an answer that is a picture, at most width columns wide; 0 sets no limit.
 type Drawer interface{ Draw(width int) string }
+
+// List is a sequence that is printed without reflection, which would take a seventh of the time for a long list of keys.
+type List[T any] iter.Seq2[T, error]
+
+func (l List[T]) each(f func(any) error) error {
+	for element, err := range l {
+		if err != nil {
+			return err
+		}
+		if err := f(element); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Live is a sequence without an end: each element is printed as soon as it comes.
 type Live[T any] iter.Seq2[T, error]
@@ -208,7 +228,7 @@ func (p *Printer) Value(v any, took time.Duration) (err error) {
 	case Plainer, Drawer: // also of a list
 		return p.plain(v)
 	}
-	return each(reflect.ValueOf(v), func(v reflect.Value) error { return p.plain(v.Interface()) })
+	return each(v, p.plain)
 }
 
 // raw prints bytes as they are or, to a person, with control characters escaped.
@@ -231,7 +251,7 @@ func (p *Printer) plain(v any) error {
 	if r, ok := v.(rawer); ok && p.Format == Unquoted {
 		line = r.Raw()
 	} else {
-		line = append(append(p.scratch, plainText(v, p.Format == Unquoted)...), '\n')
+		line = append(appendPlain(p.scratch, v, p.Format == Unquoted), '\n')
 	}
 	if p.Terminal {
 		line = []byte(Visible(strings.TrimSuffix(string(line), "\n")) + "\n")
@@ -257,13 +277,16 @@ func elementOf(list reflect.Value) reflect.Type {
 }
 
 // each calls f for each element of a list, or for a value alone.
-func each(v reflect.Value, f func(reflect.Value) error) error {
-	switch {
+func each(answer any, f func(any) error) error {
+	if list, ok := answer.(interface{ each(func(any) error) error }); ok {
+		return list.each(f)
+	}
+	switch v := reflect.ValueOf(answer); {
 	case !isList(v):
-		return f(v)
+		return f(answer)
 	case v.Kind() == reflect.Slice:
 		for i := range v.Len() {
-			if err := f(v.Index(i)); err != nil {
+			if err := f(v.Index(i).Interface()); err != nil {
 				return err
 			}
 		}
@@ -272,7 +295,7 @@ func each(v reflect.Value, f func(reflect.Value) error) error {
 			if !err.IsNil() {
 				return err.Interface().(error)
 			}
-			if err := f(v); err != nil {
+			if err := f(v.Interface()); err != nil {
 				return err
 			}
 		}
@@ -287,14 +310,21 @@ func IsEndless(v any) bool {
 	return live || frames
 }
 
-// plainText returns one thing as a script sees it, with keys and values unquoted or not.
+// appendPlain appends one thing as a script sees it, with keys and values unquoted or not.
+func appendPlain(line []byte, v any, unquoted bool) []byte {
+	switch liner, ok := v.(Liner); {
+	case !ok:
+		return append(line, plainText(v, unquoted)...)
+	case unquoted:
+		return liner.AppendLine(line, appendUnquoted)
+	default:
+		return liner.AppendLine(line, syntax.AppendQuote)
+	}
+}
+
+// plainText is the text of appendPlain for a thing that is no Liner.
 func plainText(v any, unquoted bool) string {
 	switch v := v.(type) {
-	case Liner:
-		if unquoted {
-			return v.Line(func(text string) string { return text })
-		}
-		return v.Line(syntax.Quote)
 	case Plainer:
 		return v.Plain()
 	case Drawer:

@@ -18,7 +18,7 @@ import (
 type field struct {
 	name    string
 	value   any
-	rank    int  // of its column in CSV; 0 for none
+	rank    int  // of its column in CSV
 	absent  bool // it has no value; value still has its type
 	null    bool // if it is absent, JSON has null instead of leaving it out
 	unknown bool // see Partial
@@ -59,11 +59,12 @@ type Partial interface {
 	IsUnknown(field string) bool
 }
 
-// fieldsOf returns the fields of a struct. took is the time that its command took, 0 if that is not known.
-func fieldsOf(v any, took Duration) []field {
+// fieldsOf returns the fields of a struct. took is the time that its command took, 0 if that is not known. The fields
+// overwrite room, which may be nil.
+func fieldsOf(v any, took Duration, room []field) []field {
 	rv := reflect.ValueOf(v)
 	tags := tagsOf(rv.Type())
-	fields := make([]field, 0, len(tags))
+	fields := slices.Grow(room[:0], len(tags))
 	partial, _ := v.(Partial)
 	for _, t := range tags {
 		value, err := rv.FieldByIndexErr(t.index)
@@ -133,7 +134,8 @@ func appendTags(tags []tag, t reflect.Type, parent tag) []tag {
 	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		own := tag{name: cmp.Or(name, f.Name), index: slices.Concat(parent.index, f.Index), optional: parent.optional}
-		own.rank, _ = strconv.Atoi(f.Tag.Get("csv")) // other packages put names there
+		rank, _ := strconv.Atoi(f.Tag.Get("csv")) // other packages put names there
+		own.rank = cmp.Or(rank, unranked)
 		if f.Tag.Get("csv") == "last" {
 			own.rank = last
 		}

@@ -139,10 +139,10 @@ func (p *Printer) fields(columns []column, cells []string) error {
 func (p *Printer) rows(v reflect.Value) error {
 	element := elementOf(v)
 	if element.Kind() != reflect.Struct || element.Implements(reflect.TypeFor[Texter]()) || element.Implements(reflect.TypeFor[Drawer]()) {
-		return each(v, func(v reflect.Value) error { return p.table(v.Interface(), 0) })
+		return each(v.Interface(), func(v any) error { return p.table(v, 0) })
 	}
 	g := grid{printer: p, columns: columns(element), key: -1}
-	err := each(v, g.add)
+	err := each(v.Interface(), g.add)
 	if err != nil && len(g.rows) == 0 {
 		return err
 	}

@@ -19,6 +19,14 @@ func Quote(word string) string {
 	return `"` + inDoubleQuotes(word) + `"`
 }
 
+// AppendQuote appends what Quote returns for a word.
+func AppendQuote(text, word []byte) []byte {
+	if isBare(word) {
+		return append(text, word...)
+	}
+	return append(text, Quote(string(word))...)
+}
+
 // inDoubleQuotes returns what stands for a text between double quotes.
 func inDoubleQuotes(word string) string {
 	text := Escape(escapeDouble.Replace(word), func(hidden string) string {
@@ -37,21 +45,31 @@ func inDoubleQuotes(word string) string {
 }
 
 // isBare reports whether a word needs no quotes. It reads a word of ASCII only once, because a list has many.
-func isBare(word string) bool {
-	var all byte // the bits of all bytes
-	for _, c := range []byte(word) {
-		if needsQuotes[c] {
-			return false
-		}
-		all |= c
+func isBare[Text string | []byte](word Text) bool {
+	var found byte
+	for i := range len(word) {
+		found |= classOf[word[i]]
 	}
-	return word != "" && !operator(word[0]) && (all < utf8.RuneSelf || (Printable(word) && FindLookalike(word) == ""))
+	if len(word) == 0 || operator(word[0]) || found&needsQuotes != 0 {
+		return false
+	}
+	return found&beyondASCII == 0 || (Printable(string(word)) && FindLookalike(string(word)) == "")
 }
 
-// needsQuotes has the characters of ASCII that are special or not printable.
-var needsQuotes = func() (table [256]bool) {
-	for c := range rune(utf8.RuneSelf) {
-		table[c] = c < ' ' || c > '~' || strings.ContainsRune(special, c)
+// The classes of bytes.
+const (
+	needsQuotes = 1 << iota // a character of ASCII that is special or not printable
+	beyondASCII
+)
+
+var classOf = func() (table [256]byte) {
+	for c := range rune(len(table)) {
+		switch {
+		case c >= utf8.RuneSelf:
+			table[c] = beyondASCII
+		case c < ' ' || c > '~' || strings.ContainsRune(special, c):
+			table[c] = needsQuotes
+		}
 	}
 	return table
 }()

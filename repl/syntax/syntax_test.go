@@ -182,6 +182,9 @@ func TestBareWordsFollowTheRules(t *testing.T) {
 				if want := isOrdinary && !operator(word[0]); isBare(word) != want {
 					t.Errorf("isBare(%q) is not %t", word, want)
 				}
+				if got := string(AppendQuote([]byte("a "), []byte(word))); got != "a "+Quote(word) {
+					t.Errorf("AppendQuote(%q) is %s, and Quote %s", word, got, Quote(word))
+				}
 			}
 		}
 	}

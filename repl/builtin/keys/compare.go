@@ -165,7 +165,7 @@ type side struct {
 func (c comparison) side(ctx context.Context, env *command.Env, name string, revision uint64) *side {
 	keys := &listing{read: read{revision: revision}, rest: rangeOf(name, c.prefix)}
 	s := &side{prefix: name}
-	s.next, s.stop = iter.Pull2(keys.all(ctx, env, 0))
+	s.next, s.stop = iter.Pull2(iter.Seq2[pair, error](keys.all(ctx, env, 0)))
 	s.take()
 	return s
 }

@@ -125,8 +125,8 @@ func (v value) TextWith(show func(print.Bytes) string) string {
 	return show(v.Value) + "\n" + print.Dim(facts+"  from "+v.Member)
 }
 
-// Line implements print.Liner. A value alone needs no quotes.
-func (v value) Line(func(string) string) string { return string(v.Value) }
+// AppendLine implements print.Liner. A value alone needs no quotes.
+func (v value) AppendLine(line []byte, _ print.AppendWord) []byte { return append(line, v.Value...) }
 
 // Raw is the answer in the format print.Unquoted.
 func (v value) Raw() print.Raw { return print.Raw(v.Value) }

@@ -25,20 +25,21 @@ var (
 )
 
 func changeOf(c client.Change) change {
-	p := pairOf(&c.KV)
-	result := change{typePut, *p, p.revisions}
+	p := existingPair(&c.KV)
+	result := change{typePut, p, p.revisions}
 	if c.Deleted {
 		result.Type, result.Value = typeDelete, nil
 	}
 	return result
 }
 
-// Line implements print.Liner.
-func (c change) Line(quote func(string) string) string {
+// AppendLine implements print.Liner.
+func (c change) AppendLine(line []byte, word print.AppendWord) []byte {
+	line = fmt.Appendf(line, "%s\t%d", c.Type.Word, c.Revision)
 	if c.Key == nil { // progress
-		return fmt.Sprintf("%s\t%d", c.Type.Word, c.Revision)
+		return line
 	}
-	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.Line(quote))
+	return c.pair.AppendLine(append(line, '\t'), word)
 }
 
 var history = &command.Command{

@@ -65,11 +65,16 @@ func pairOf(kv *client.KeyValue) *pair {
 	if kv == nil {
 		return nil
 	}
+	return new(existingPair(kv))
+}
+
+// existingPair is pairOf for a key that exists.
+func existingPair(kv *client.KeyValue) pair {
 	value := print.Bytes(kv.Value)
 	if value == nil {
 		value = print.Bytes{}
 	}
-	return &pair{
+	return pair{
 		Key: print.Bytes(kv.Key), Value: value, Version: kv.Version, Lease: kv.Lease,
 		Revision: kv.ModRevision, revisions: revisions{kv.CreateRevision, kv.ModRevision, stampOf(kv)},
 	}
@@ -84,12 +89,12 @@ func (p *pair) facts() string {
 	return text
 }
 
-// Line implements print.Liner.
-func (p pair) Line(quote func(string) string) string {
-	if p.Value == nil {
-		return quote(string(p.Key))
+// AppendLine implements print.Liner.
+func (p pair) AppendLine(line []byte, word print.AppendWord) []byte {
+	if line = word(line, p.Key); p.Value == nil {
+		return line
 	}
-	return quote(string(p.Key)) + "\t" + quote(string(p.Value))
+	return word(append(line, '\t'), p.Value)
 }
 
 // written is what the answers to all writes have. Their own columns come before its columns.

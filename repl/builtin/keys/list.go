@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"iter"
 	"math"
 
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/keyspace"
+	"kv/repl/print"
 )
 
 // screenful is how many elements of a list a person sees without -limit.
@@ -103,7 +103,7 @@ type listing struct {
 }
 
 // all yields the keys, at most limit unless that is 0.
-func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq2[pair, error] {
+func (l *listing) all(ctx context.Context, env *command.Env, limit int) print.List[pair] {
 	return func(yield func(pair, error) bool) {
 		c := l.cursor(ctx, env, l.rest)
 		c.Order, c.Reverse, c.KeysOnly = l.order, l.reverse, l.keysOnly
@@ -121,7 +121,7 @@ func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq
 			shown += len(page)
 			leaseUnknown := l.keysOnly && hidesLeases(ctx, env)
 			for i := range page {
-				p := *pairOf(&page[i])
+				p := existingPair(&page[i])
 				if l.keysOnly {
 					p.Value, p.leaseUnknown = nil, leaseUnknown
 				}

@@ -55,12 +55,12 @@ func branchOf(e keyspace.Entry) branch {
 	return branch{Key: print.Bytes(e.Name), Shown: shown, Folder: e.Keys > 0, Keys: e.Keys, Depth: e.Depth}
 }
 
-// Line implements print.Liner.
-func (b branch) Line(quote func(string) string) string {
-	if b.Folder {
-		return fmt.Sprintf("%s\t%d", quote(string(b.Key)), b.Keys)
+// AppendLine implements print.Liner.
+func (b branch) AppendLine(line []byte, word print.AppendWord) []byte {
+	if line = word(line, b.Key); !b.Folder {
+		return line
 	}
-	return quote(string(b.Key))
+	return fmt.Appendf(line, "\t%d", b.Keys)
 }
 
 // treeOptions say which part of the tree is shown.

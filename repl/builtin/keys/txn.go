@@ -147,7 +147,7 @@ func foundBy(r client.OpResult) []pair {
 		found = append(found, *pairOf(r.KV))
 	}
 	for i := range r.KVs {
-		found = append(found, *pairOf(&r.KVs[i]))
+		found = append(found, existingPair(&r.KVs[i]))
 	}
 	return found
 }
@@ -198,16 +198,16 @@ func (r result) remark() string {
 	return text
 }
 
-// Line implements print.Liner.
-func (o outcome) Line(quote func(string) string) string {
-	lines := []string{strconv.FormatBool(o.Succeeded)}
+// AppendLine implements print.Liner.
+func (o outcome) AppendLine(lines []byte, word print.AppendWord) []byte {
+	lines = strconv.AppendBool(lines, o.Succeeded)
 	for _, r := range o.Results {
 		for _, p := range r.Found {
-			lines = append(lines, p.Line(quote))
+			lines = p.AppendLine(append(lines, '\n'), word)
 		}
 		if r.Count != nil {
-			lines = append(lines, fmt.Sprint(*r.Count))
+			lines = fmt.Appendf(lines, "\n%d", *r.Count)
 		}
 	}
-	return strings.Join(lines, "\n")
+	return lines
 }

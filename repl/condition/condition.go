@@ -60,6 +60,8 @@ type Condition struct {
 	Leader string
 	// Term is that of the Leader or, without one, the highest term of a member that answers.
 	Term uint64
+	// LastEntry is the highest index in the log of a member that answers.
+	LastEntry uint64
 	// WithLeader is how many voters work with the Leader. It differs from Reachable if the Leader is in a minority.
 	WithLeader int
 	// Quorum counts the voters that are InContact.
@@ -169,6 +171,7 @@ func Assess(f Facts) Condition {
 	for i := range f.Members {
 		m := f.member(i, contact[i], c)
 		c.Members = append(c.Members, m)
+		c.LastEntry = max(c.LastEntry, f.Own[i].Value.LastLogIndex)
 		if m.Voter {
 			c.Voters++
 		}

@@ -46,6 +46,7 @@ type prompt struct {
 	now    time.Time
 	told   []string
 	term   uint64 // rises with each election
+	entry  uint64 // the last one in the logs
 	leader string
 	gap    string // what `why` says
 }
@@ -56,7 +57,7 @@ func (p *prompt) see(letters string, lasts time.Duration) {
 	if c.Leader != "" && c.Leader != p.leader {
 		p.term++
 	}
-	c.Term, p.leader = p.term, c.Leader
+	c.Term, c.LastEntry, p.leader = p.term, p.entry, c.Leader
 	for end := p.now.Add(lasts); ; {
 		text, again := p.Next(p.now, c, func() string { return p.gap })
 		if text != "" {
@@ -81,6 +82,22 @@ func TestLeaderBetweenTwoLooksEndsOutage(t *testing.T) {
 	p.see("xfL", time.Second)
 	if last := p.told[len(p.told)-1]; !strings.Contains(last, "after at least 8 s without a leader") {
 		t.Errorf("the news is %q", last)
+	}
+}
+
+// A higher term alone is only a failed election. With a new entry, that term has had a leader.
+func TestNewEntryShowsALeaderBetweenTwoLooks(t *testing.T) {
+	t.Parallel()
+	for entries, want := range []string{"after about 70 s", "after at least 8 s"} {
+		p := prompt{now: time.Now()}
+		p.see("Lff", time.Second)
+		p.see("xff", time.Minute)
+		p.term, p.entry = p.term+2, uint64(entries)
+		p.see("xff", 10*time.Second)
+		p.see("xfL", time.Minute)
+		if told := strings.Join(p.told, " "); !strings.Contains(told, want+" without a leader") {
+			t.Errorf("with %d new entries, the news is %q", entries, told)
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ type outage struct {
 	// first and last are when the cluster was seen without a leader; zero while it has one.
 	first, last time.Time
 	term        uint64 // of the last condition that has shown one
+	lastEntry   uint64 // of that condition
 	ledTerm     uint64 // of the last condition that has shown a leader with a majority
 	sawStart    bool   // the condition right before first had a leader, whose loss was noticed at once
 	watching    bool   // nothing was missed since the last condition
@@ -38,8 +39,9 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 	case c.Outlook() == condition.NoAnswer, c.MayHideLeader():
 		o.watching = false
 	default:
-		hasLostMajority := o.hadMajority && !c.Majority() && c.Leader == ""
-		if hasLostMajority && c.Term > o.term { // a leader may have come and gone between two looks
+		// A leader may have come and gone between two looks. Only a leader adds entries to the log.
+		hasChanged := c.LastEntry > o.lastEntry || !c.Majority()
+		if o.hadMajority && c.Leader == "" && c.Term > o.term && hasChanged {
 			o.watching = false
 		}
 		// A member that is starting reports the term 0, which does not show that the term has stayed the same.
@@ -48,6 +50,7 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 			o.first, o.sawStart = now, o.watching && len(c.Where(isNoticedLate)) == 0
 		}
 		o.last, o.term, o.watching, o.hadMajority = now, c.Term, true, c.Majority()
+		o.lastEntry = c.LastEntry
 	}
 }
 

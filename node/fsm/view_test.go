@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +37,32 @@ func TestScanByPrefix(t *testing.T) {
 	}
 	if all := v.at(v.revision); all.Get([]byte("a/1")) == nil || all.Get([]byte("a/3")) != nil {
 		t.Error("get by key disagrees with the scan")
+	}
+}
+
+func TestGetAtEachRevision(t *testing.T) {
+	t.Parallel()
+	m, random := New(Options{}), rand.New(rand.NewPCG(1, 1))
+	names := []string{"often", "often", "often", "often", "often", "sometimes", "sometimes", "rarely"}
+	values, valuesAt := map[string]string{}, map[uint64]map[string]string{}
+	for i := range 300 {
+		name := names[random.IntN(len(names))]
+		if random.IntN(4) == 0 {
+			do(t, m, del(name))
+			delete(values, name)
+		} else {
+			values[name] = strconv.Itoa(i)
+			do(t, m, put(name, values[name]))
+		}
+		valuesAt[m.state.revision] = maps.Clone(values)
+	}
+	v := m.View()
+	for revision, want := range valuesAt {
+		for _, name := range names {
+			if got := v.at(revision).Get([]byte(name)).Message(false).GetValue(); string(got) != want[name] {
+				t.Fatalf("at revision %d, %s is %q, want %q", revision, name, got, want[name])
+			}
+		}
 	}
 }
 

@@ -101,6 +101,21 @@ func TestNewEntryShowsALeaderBetweenTwoLooks(t *testing.T) {
 	}
 }
 
+// The prompt may see the term of a leader during its election, and its entry only after it has gone.
+func TestNewEntryShowsALeaderOfAKnownTerm(t *testing.T) {
+	t.Parallel()
+	p := prompt{now: time.Now()}
+	p.see("Lff", time.Second)
+	p.term++
+	p.see("xff", time.Minute)
+	p.entry++
+	p.see("xff", 10*time.Second)
+	p.see("xfL", time.Minute)
+	if told := strings.Join(p.told, " "); !strings.Contains(told, "after at least 8 s without a leader") {
+		t.Errorf("the news is %q", told)
+	}
+}
+
 // A leader that hands over at once must not make a long outage look like that handover.
 func TestUnseenLeaderEndsOutage(t *testing.T) {
 	t.Parallel()

@@ -40,8 +40,8 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 		o.watching = false
 	default:
 		// A leader may have come and gone between two looks. Only a leader adds entries to the log.
-		hasChanged := c.LastEntry > o.lastEntry || !c.Majority()
-		if o.hadMajority && c.Leader == "" && c.Term > o.term && hasChanged {
+		hasChanged := c.LastEntry > o.lastEntry || (c.Term > o.term && !c.Majority())
+		if o.hadMajority && c.Leader == "" && hasChanged {
 			o.watching = false
 		}
 		// A member that is starting reports the term 0, which does not show that the term has stayed the same.

@@ -93,7 +93,7 @@ type viewer interface{ View() any }
 // Drawer is an answer that is a picture, at most width columns wide; 0 sets no limit.
 type Drawer interface{ Draw(width int) string }
 
-// List is a sequence that is printed without reflection, which would take a seventh of the time for a long list of keys.
+// List is a sequence that is printed without reflection, which would take a seventh of the time of a long list.
 type List[T any] iter.Seq2[T, error]
 
 func (l List[T]) each(f func(any) error) error {

@@ -163,7 +163,8 @@ func TestList(t *testing.T) {
 			if ctx := open.Load().(*context.Context); (*ctx).Err() == nil {
 				t.Fatalf("%s: a member waits while key %d is printed", line, n)
 			}
-			if got := string(row.Interface().(print.Liner).AppendLine(nil, syntax.AppendQuote)); n >= len(want) || got != want[n] {
+			got := string(row.Interface().(print.Liner).AppendLine(nil, syntax.AppendQuote))
+			if n >= len(want) || got != want[n] {
 				t.Fatalf("%s: key %d is %q", line, n, got)
 			}
 			if n++; n == 1 { // what changes meanwhile is not in the list

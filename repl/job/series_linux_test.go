@@ -17,7 +17,7 @@ func newSeries(t *testing.T) (series *Series, next func(line, input string) stri
 	out := filepath.Join(t.TempDir(), "out")
 	return series, func(line, input string) string {
 		t.Helper()
-		cmd := exec.Command("/bin/sh", "-c", "exec >"+out+"; "+line)
+		cmd := exec.Command("/bin/sh", "-c", `exec >"$1"; `+line, "sh", out)
 		cmd.Stdin, cmd.Env = strings.NewReader(input), append(os.Environ(), "SIZE="+strconv.Itoa(len(input)))
 		if code, err := run(t.Context(), cmd, nil, Terms{Series: series, linger: lingerTime}); code != 0 || err != nil {
 			t.Fatalf("%s: exit code %d, %v", line, code, err)

@@ -150,7 +150,7 @@ desks: ## try the README on Windows under Wine, and on arm64 under QEMU. Needs L
 
 ## The page and the site (all but page-logic and site need Chromium)
 
-page-logic: ## test what the page decides, without a browser. Needs Node.js 18.18 or newer
+page-logic: ## test what the page decides, without a browser. Needs Node.js 26 or newer
 	node --test repl/page/webtest/*.test.js
 
 site: ## write the playground for a browser tab to dist/site
@@ -158,7 +158,7 @@ site: ## write the playground for a browser tab to dist/site
 
 ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
 IN_WORKER = KV_SITE="$(CURDIR)/dist/site" node
-site-test: site ## test the site. Also needs Node.js 20 or newer
+site-test: site ## test the site. Also needs Node.js 26 or newer
 	$(IN_WORKER) --test cmd/tab/workertest/*.test.js
 	$(ON_SITE) -run '^TestTab' $(FLAGS)
 
@@ -213,7 +213,7 @@ lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
 	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
 		$(GO) vet $(TAB_TAGS) $(TAB_PACKAGES) && "$$staticcheck" -tests=false $(TAB_TAGS) $(TAB_PACKAGES)
 
-lint-page: ## run eslint and tsc on the page and the tab. Needs Node.js 18.18 or newer, and npm
+lint-page: ## run eslint and tsc on the page and the tab. Needs Node.js 26 or newer, and npm
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
 	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/webtest repl/page/testdata cmd/tab/web cmd/tab/workertest
 	cd repl/page/_lint && node_modules/.bin/tsc
@@ -252,7 +252,7 @@ etcd-%: ## run one suite: kubernetes, cacher, common, robustness, or programs (n
 programs: ## compare kv lock with flock(1), in 3 minutes. Needs Linux and etcdctl
 	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
-node-retry: ## lint examples/node-retry, and check that its test finds the bug. Needs Node.js and npm
+node-retry: ## lint examples/node-retry, and check that its test finds the bug. Needs Node.js 26 or newer, and npm
 	GO="$(GO)" bash .ci/node-retry
 
 kubernetes: ## run docs/operate/kubernetes.md on a real API server. Needs root on Linux, and Kubernetes or micromamba

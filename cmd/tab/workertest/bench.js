@@ -2,7 +2,7 @@
 import { takeTwice } from './course.js'
 import { Tab } from './tab.js'
 
-const median = values => [...values].sort((a, b) => a - b)[values.length >> 1]
+const median = values => values.toSorted((a, b) => a - b)[values.length >> 1]
 
 const tab = await Tab.open()
 for (const name of tab.lessons()) takeTwice(tab, name)

@@ -16,11 +16,11 @@ const program = await WebAssembly.compile(gunzipSync(readFileSync(inSite('.bin')
 
 const maxWait = 120_000 // simulated ms
 
-/** Returns the processor time of this thread in ms. Only Linux tells it; elsewhere this is the time that has passed. */
+/** Returns the processor time of this thread in ms. */
 function threadTime() {
-  if (process.platform !== 'linux') return performance.now()
-  process.cpuUsage() // makes the kernel bring its figures up to date
-  return parseInt(readFileSync('/proc/thread-self/schedstat', 'utf8')) / 1e6
+  process.cpuUsage() // makes Linux bring its figures up to date
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
 }
 
 export class Tab {

@@ -1,12 +1,5 @@
 // Builds frames for the tests. Each function takes only the fields that matter to a test, and fills in the others.
 
-// Node.js has this only from version 21 on.
-Map.groupBy ??= (items, keyOf) => {
-  const groups = new Map()
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item])
-  return groups
-}
-
 /** The number of entries with which a playground of three nodes sets itself up. */
 export const setup = 12
 

@@ -18,7 +18,7 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    # As root in Debian, .ci/run installs what it needs.
+    # As root in Debian, .ci/run installs the other programs that it needs.
     container:
       image: golang:1.27-trixie
       options: --init
@@ -28,6 +28,9 @@ jobs:
           fetch-depth: 0 # the last release is compared with this commit
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -86,6 +89,9 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: go test -run . ./repl/lessons
       - run: bash .ci/run site-test
       - uses: actions/upload-pages-artifact@v4

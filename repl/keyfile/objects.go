@@ -3,12 +3,12 @@ package keyfile
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json/jsontext"
 	"errors"
 	"slices"
 	"strings"
 
-	"github.com/go-json-experiment/json/jsontext"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // With Options.KeyField, each object of a list and each row of a table is one value: JSON without white space, with all

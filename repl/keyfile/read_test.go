@@ -375,6 +375,40 @@ func TestYAMLErrorsHaveLines(t *testing.T) {
 	})
 }
 
+// The parser notices these mistakes in a later line, or knows no line.
+func TestYAMLErrorsNameTheCause(t *testing.T) {
+	t.Parallel()
+	check(t, keyfile.YAML, map[string]string{
+		"a: 1\nb\n\n  c: 2\n":        "error: line 2: could not find expected ':'",
+		"a:\n  b: [1, 2\nc:\n  d: 3": "error: line 3: did not find expected ',' or ']'",
+		"a: [\n  1\n]: b":            "error: line 3: mapping values are not allowed…",
+		"üüüüüüüü: 1\r\nb\r\n  c: 2": "error: line 2: could not find expected ':'",
+		"a: üüüüüüüü\nb: c: d\ne: [": "error: line 2: mapping values are not allowed…",
+		"a: 1\nb: [1, 2\n":           "error: line 2: did not find expected ',' or ']'",
+		"a: üüüü\nb: \x1b\nc: 3\n":   "error: line 2: control characters are not allowed",
+		"a: 1\nb: \uffff\n":          "error: line 2: control characters are not allowed",
+	})
+}
+
+func TestYAMLAliases(t *testing.T) {
+	t.Parallel()
+	checkAs(t, keyfile.Options{Document: 2}, map[string]string{"a: &x 1\n---\nb: *x": "b=1"})
+	// Nearly all nodes come from aliases, which the parser's own limit would refuse.
+	file := "a: &a [" + strings.Repeat("x,", 300) + "]\nb: [" + strings.Repeat("*a,", 300) + "]"
+	check(t, keyfile.YAML, map[string]string{file: "a/0=x a/1=x…"})
+}
+
+func TestJSONAsYAML(t *testing.T) {
+	t.Parallel()
+	checkAs(t, keyfile.Options{Format: keyfile.YAML}, map[string]string{
+		"{\n\"a\": [1, {\"b\":\"\\/\"}]\n}\n": "a/0=1 a/1/b=/",
+		"{\n\"a\": 1,\n\"a\": 2}":             `error: line 3: duplicate key "a", which is also in line 2`,
+		"# c\n---\n{a: 1,\na: 2}":             `error: line 4: duplicate key "a", which is also in line 3`,
+		"{{ a }}: 1":                          "error: line 1: a list or a mapping cannot be a key…",
+		"[1]":                                 "error: line 1: expected a mapping…",
+	})
+}
+
 func TestCSVCells(t *testing.T) {
 	t.Parallel()
 	const padded = `error: line 2: the key "a   " has white space around it…`

@@ -113,7 +113,7 @@ func awaitReady(ctx context.Context, t *testing.T, n *node.Node) {
 	t.Helper()
 	await(ctx, t, "a leader that is ready", func() bool {
 		_, err := api(t, n).ListLeases(ctx, &kvv1.ListLeasesRequest{})
-		return err == nil
+		return err == nil && n.Ready(ctx) == nil
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"kv/internal/wait"
 	"kv/node/fsm"
 	"kv/node/speed"
 	kvv1 "kv/proto/kv/v1"
@@ -91,14 +92,20 @@ func (n *Node) Live() error {
 }
 
 // Ready returns nil if the node can serve linearizable reads: it reaches a leader that has a majority, and has applied
-// what was committed before the call. A node with Peers must also vote, so that a rolling restart waits for that,
-// unless it is a permanent learner.
+// what was committed before the call. A new cluster must also have its name, because it refuses puts until then.
+// A node with Peers must also vote, so that a rolling restart waits for that, unless it is a permanent learner.
 // Errors: ErrWaiting, ErrNoLeader, ErrNoQuorum, ErrStopping, ErrClusterMismatch, ErrNotVoter, and those of ctx.
 func (n *Node) Ready(ctx context.Context) error {
 	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
-	if len(n.cfg.Peers) > 0 && !n.member.Load().hasRole() {
+	m := n.member.Load()
+	for err := m.version.CheckNamed(); err != nil; err = m.version.CheckNamed() {
+		if !wait.Sleep(ctx, m.cfg.HeartbeatTimeout/20) {
+			return err
+		}
+	}
+	if len(n.cfg.Peers) > 0 && !m.hasRole() {
 		return kverr.ErrNotVoter.Withf("node %q is still a learner", n.cfg.Name)
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"kv/node/fsm"
-
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -34,15 +33,24 @@ func (g *VersionGate) Follow() error {
 	return nil
 }
 
+// CheckNamed returns ErrNoLeader until the leader has named a new cluster. That also raises the cluster version, so
+// that the first put has its time.
+func (g *VersionGate) CheckNamed() error {
+	if id, _ := g.Machine.Cluster(); id == "" {
+		return kverr.ErrNoLeader.Withf("the cluster was just created and is not ready yet")
+	}
+	return nil
+}
+
 // Check returns an error if a command must not be proposed at the cluster's version. Errors: ErrNoLeader, ErrUpgrading.
 func (g *VersionGate) Check(c *kvv1.Command) error {
 	if g.newest.Load() {
 		return nil
 	}
-	id, _ := g.Machine.Cluster()
+	if err := g.CheckNamed(); err != nil && fsm.CreatesKeys(c) {
+		return err
+	}
 	switch version, needed := g.Machine.Version(), fsm.NeededVersion(c); {
-	case id == "" && fsm.CreatesKeys(c): // naming a new cluster raises its version, so that writes get times
-		return kverr.ErrNoLeader.Withf("the cluster was just created and is not ready yet")
 	case version >= needed:
 		return nil
 	case version == kvv1.Version1: // no entry may come before the term marker, which ends that version

@@ -24,7 +24,7 @@ func TestTooManyLeases(t *testing.T) {
 	t.Parallel()
 	m := New(Options{})
 	for id := uint64(1); id <= MaxLeases; id++ { // much faster than as many grants
-		m.state.leases.byID.Load(&lease{id: id, ttl: 1000})
+		m.state.leases.byID.PushBack(&lease{id: id, ttl: 1000})
 	}
 	m.state.leases.last = MaxLeases
 	do(t, m, encoded(t, revokeCommand(7)))

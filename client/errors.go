@@ -85,8 +85,7 @@ const (
 // OutcomeOf returns the outcome of a call that returned err, which is not nil. It is Unknown for an
 // error that does not come from a call. Reads have no effect, so it is always NotDone for them.
 func OutcomeOf(err error) Outcome {
-	var e *kverr.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*kverr.Error](err); ok {
 		return e.Outcome
 	}
 	return Unknown

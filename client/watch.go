@@ -7,7 +7,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
@@ -25,12 +25,11 @@ func (a *api) timeout() time.Duration { return 5*time.Second + 2*a.ElectionTimeo
 // failure, ctx ends or this member has stopped, it returns the error of the last attempt. The first attempt does not count:
 // a large deletion may take longer than the timeout.
 func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, error) {
-	var last error
 	var failed time.Time
 	pauses := &backoff.ExponentialBackOff{InitialInterval: 2 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: 50 * time.Millisecond}
 	result, err := backoff.Retry(ctx, func() (T, error) {
 		result, err := attempt()
-		if last = err; err != nil && failed.IsZero() {
+		if err != nil && failed.IsZero() {
 			failed = time.Now()
 		}
 		if err != nil && (!temporary(err) || a.stopped(err) || time.Since(failed) > a.timeout()) {
@@ -38,10 +37,10 @@ func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, er
 		}
 		return result, err
 	}, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(0))
-	if err != nil && ctx.Err() != nil { // err says only that the time is over
-		return result, last
+	if err != nil {
+		return result, backoff.AsRetryError(err).LastErr
 	}
-	return result, err
+	return result, nil
 }
 
 // stopped reports whether this member has stopped. While it completes the calls in flight, it still reaches the others.

@@ -119,8 +119,7 @@ func (f *folderReader) file(name string) error {
 
 // explain names the file of an error, and the target of a link.
 func (f *folderReader) explain(name string, err error) error {
-	var failed *fs.PathError
-	if errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		err = failed.Err
 	}
 	if target, noLink := fs.ReadLink(f.files, name); noLink == nil && !errors.Is(err, fs.ErrPermission) {

@@ -74,8 +74,7 @@ func readTOML(s *source) error {
 
 // explain gives an error of the parser its line.
 func (t *tomlReader) explain(parser *unstable.Parser, err error) error {
-	var wrong *unstable.ParserError
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*unstable.ParserError](err); ok {
 		offset := len(t.text)
 		if len(wrong.Highlight) > 0 {
 			offset = int(parser.Range(wrong.Highlight).Offset)

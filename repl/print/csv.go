@@ -5,14 +5,13 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/csv"
+	"encoding/json/jsontext"
 	"reflect"
 	"slices"
 	"strconv"
 	"time"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"kv/internal/words"
 )

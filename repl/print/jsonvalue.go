@@ -28,8 +28,7 @@ func IsJSON(text []byte) bool {
 // CheckJSON returns an error that says where a text stops being JSON, nil if it is valid.
 func CheckJSON(text []byte) error {
 	err := json.Unmarshal(text, new(json.RawMessage))
-	var wrong *json.SyntaxError
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*json.SyntaxError](err); ok {
 		before := text[:max(0, wrong.Offset-1)]
 		return fmt.Errorf("line %d: %w", 1+bytes.Count(before, []byte("\n")), err)
 	}

@@ -24,11 +24,10 @@ func New(queue string, lease, number uint64) string {
 // A key with a value needs a lease of etcd's clients. Otherwise `put jobs/1 x -ttl 1h`, which gets the lease 1 in a new
 // cluster, would hold the lock jobs.
 func Parse(key string, value []byte, lease uint64) (queue string, ok bool) {
-	slash := strings.LastIndexByte(key, '/')
-	if slash < 0 || lease == 0 {
+	queue, last, hasSlash := strings.CutLast(key, "/")
+	if !hasSlash || lease == 0 {
 		return "", false
 	}
-	queue, last := key[:slash], key[slash+1:]
 	if last == strconv.FormatInt(int64(lease), 16) && (len(value) == 0 || lease >= minEtcdLease) {
 		return queue, true
 	}

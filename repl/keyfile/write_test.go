@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v3"
 
 	"kv/client/backup"
 	"kv/repl/keyfile"

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"sort"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v4"
-	"go.yaml.in/yaml/v4/plugin/aliasdata"
+	"go.yaml.in/yaml/v3" // v4.0.0 needs three times the memory for brackets that begin a line, and refuses `"x"#note`
 
 	"kv/internal/textfile"
 	"kv/internal/words"
@@ -48,9 +46,6 @@ func (s *source) document() (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if at := bytes.IndexFunc(text, isForbidden); at >= 0 {
-		return nil, errorAt(lineAt(text, at), "control characters are not allowed")
-	}
 	all, err := parseYAML(text)
 	if err != nil {
 		return nil, explainYAML(err, text)
@@ -68,29 +63,25 @@ func (s *source) document() (*yaml.Node, error) {
 	return nil, nil
 }
 
-// beforeBracket captures the lines above a document that is in brackets as a whole, like JSON. {{ begins a template.
-var beforeBracket = words.Regexp(`\A((?:(?:#.*|---)?\r?\n)*)(?:\[|\{[^{])`)
+// escapedSlash is the escape \/ of YAML 1.2 and JSON in a form that the parser knows, and that nobody writes.
+const escapedSlash = `\U0000002f`
 
-// parseYAML returns the documents of a file that are not empty. Their aliases are not expanded.
+// parseYAML returns the documents of a file that are not empty.
 func parseYAML(text []byte) (all []*yaml.Node, err error) {
-	if match := beforeBracket().FindSubmatchIndex(text); match != nil {
-		// Unless it follows ---, a bracket may open a key, and the parser holds all tokens until it closes.
-		text = slices.Concat(text[:match[3]], []byte("--- "), text[match[3]:])
+	text = asVersion11(text)
+	replaces := bytes.Contains(text, []byte(`\/`)) && !bytes.Contains(text, []byte(escapedSlash))
+	if replaces {
+		text = []byte(strings.NewReplacer(`\\`, `\\`, `\/`, escapedSlash).Replace(string(text)))
 	}
-	earlierAnchors, err := aliasdata.New(aliasdata.WithStream(true))
-	if err != nil {
-		return nil, err
-	}
-	loader, err := yaml.NewLoader(bytes.NewReader(asVersion11(text)), yaml.WithPlugin(earlierAnchors))
-	if err != nil {
-		return nil, err
-	}
-	for {
+	for dec := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
-		if err := loader.Load(&document); errors.Is(err, io.EOF) {
+		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
 			return nil, err
+		}
+		if replaces {
+			restoreSlashes(&document)
 		}
 		if n := document.Content[0]; n.Kind != yaml.ScalarNode || n.Value != "" {
 			all = append(all, n)
@@ -104,29 +95,35 @@ func asVersion11(text []byte) []byte {
 	return bytes.ReplaceAll(append([]byte("\n"), text...), []byte("\n%YAML 1.2"), []byte("\n%YAML 1.1"))[1:]
 }
 
-// isForbidden reports whether YAML 1.1 allows a character only as an escape. The parser lets some of them pass.
-func isForbidden(r rune) bool {
-	return unicode.IsControl(r) && !strings.ContainsRune("\t\n\r\u0085", r) || r == 0xfffe || r == 0xffff
+// restoreSlashes undoes the replacement of \/ outside double quotes, where it is no escape.
+func restoreSlashes(n *yaml.Node) {
+	if n.Style&yaml.DoubleQuotedStyle == 0 {
+		n.Value = strings.ReplaceAll(n.Value, escapedSlash, `\/`)
+	}
+	for _, inner := range n.Content {
+		restoreSlashes(inner)
+	}
 }
 
-// locate returns the line and the cause of a mistake, which the parser may notice only further down.
-func locate(wrong *yaml.LoadError, text []byte) (line int, cause string) {
-	if wrong.Message == "mapping values are not allowed in this context" {
-		// What comes before this colon may lack another one, or a closing bracket or quote.
-		characters := bytes.Runes(text)
-		before := []byte(string(characters[:min(wrong.Mark.Index, len(characters))]))
-		if _, err := parseYAML(before); errors.As(err, &wrong) {
-			text = before
-		}
+// lineOf finds the line of an error: the first line with which the beginning of the file has that error. The parser
+// names no line, or the one where the surrounding block begins.
+func lineOf(wrong error, text []byte) int {
+	var ends []int
+	end := 0
+	for line := range bytes.Lines(text) {
+		end += len(line)
+		ends = append(ends, end)
 	}
-	if wrong.Message == "could not find expected ':'" || wrong.Message == "found unexpected end of stream" {
-		return wrong.ContextMark.Line, wrong.Message // where the key or the quote begins
+	isSame := func(text []byte) bool {
+		_, err := parseYAML(text)
+		return err != nil && err.Error() == wrong.Error()
 	}
-	return min(wrong.Mark.Line, lineAt(text, len(text)-1)), wrong.Message
+	return 1 + sort.Search(len(ends)-1, func(i int) bool {
+		beginning := text[:ends[i]:ends[i]]
+		// A beginning that ends between brackets may have the same error for that reason, but not after a comma.
+		return isSame(beginning) && isSame(append(beginning, ','))
+	})
 }
-
-// lineAt returns the line of the byte at an offset.
-func lineAt(text []byte, offset int) int { return 1 + bytes.Count(text[:offset], []byte("\n")) }
 
 // invisible are mistakes that one does not see in a file, and that the parser does not name.
 var invisible = []struct {
@@ -139,17 +136,17 @@ var invisible = []struct {
 
 // explainYAML puts an error of the parser in the form of the others.
 func explainYAML(err error, text []byte) error {
-	wrong, ok := errors.AsType[*yaml.LoadError](err)
-	if !ok {
-		return err
+	what := strings.TrimPrefix(err.Error(), "yaml: ")
+	if strings.HasPrefix(what, "line ") {
+		_, what, _ = strings.Cut(what, ": ")
 	}
-	line, what := locate(wrong, text)
+	what = errorAt(lineOf(err, text), "%s", what).Error()
 	for _, mistake := range invisible {
 		if at := mistake.pattern().FindIndex(text); at != nil {
-			what += fmt.Sprintf("; line %d %s", lineAt(text, at[0]), mistake.what)
+			what += fmt.Sprintf("; line %d %s", 1+bytes.Count(text[:at[0]], []byte("\n")), mistake.what)
 		}
 	}
-	return errorAt(line, "%s", what)
+	return errors.New(what)
 }
 
 // place is where a node is used.

@@ -101,7 +101,7 @@ func (n *Node) Ready(ctx context.Context) error {
 	}
 	m := n.member.Load()
 	for err := m.version.CheckNamed(); err != nil; err = m.version.CheckNamed() {
-		if !wait.Sleep(ctx, m.cfg.HeartbeatTimeout/20) {
+		if !wait.Sleep(ctx, m.cfg.HeartbeatTimeout/20) || n.ctx.Err() != nil {
 			return err
 		}
 	}

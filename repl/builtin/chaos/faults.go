@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"kv/proto/fault"
-	"kv/repl/print"
 )
 
 // kind is a kind of fault that chaos injects.
@@ -78,7 +77,8 @@ func kindHelp() string {
 			fmt.Fprintf(&others, "\n    %-16s  %s", k.name, k.help)
 		}
 	}
-	return print.Wrap("These faults are like the commands of the same name: "+strings.Join(commands, ", ")+". Others:", 100, 0) + others.String()
+	return fmt.Sprintf("These faults are like the commands of the same name:\n%s.\nOthers:%s",
+		strings.Join(commands, ", "), others.String())
 }
 
 // parseKinds parses a list of faults. Their order does not matter.

@@ -417,11 +417,10 @@ func TestPipeOnTerminalLeavesThePromptAlone(t *testing.T) {
 	}
 	t.Parallel()
 	c := newPipeCluster(t)
-	line := c.words("repl ADDR -cacert FILE -cert FILE -key PIPE", "/dev/stdin")
-	x := openForPaste(t, kvCommand(t, newAccount(t), line...))
+	x := openForPaste(t, kvCommand(t, newAccount(t).with("KV_CREDENTIALS=/dev/stdin"), "repl", c.address))
 	x.Press(string(c.pem) + endOfPaste)
 	x.Wait(">")
-	x.Press("get apple; context add lab\r") // which waits for the key
+	x.Press("get apple; context use " + c.address + "\r") // which waits for the credentials
 	x.Wait(`\bred\b`)
 	x.Press("\x03")
 	x.Wait(`(?s)\bred\b.*>`)

@@ -4,11 +4,14 @@ package main
 
 import (
 	"fmt"
+	"os/exec"
 	"reflect"
 	"syscall"
 	"testing"
 
 	"golang.org/x/term"
+
+	"kv/repl/shelltest/ptytest"
 )
 
 // TestSignals: a signal ends the shell while a line is being typed, and the terminal is as it was before.
@@ -18,13 +21,17 @@ func TestSignals(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
 		t.Run(fmt.Sprint(signal), func(t *testing.T) {
 			t.Parallel()
-			x := open(t, []string{"NO_COLOR=1"}, "repl", addr)
+			shell := kvCommand(t, []string{"TERM=xterm", "NO_COLOR=1"}, "repl", addr)
+			afterEnter := exec.Command("sh", append([]string{"-c", `read -r line; exec "$@"`, "sh"}, shell.Args...)...)
+			afterEnter.Env = shell.Env
+			x := ptytest.Start(t, afterEnter, 120)
 			state := func() *term.State {
 				s, err := term.GetState(int(x.Keys.Fd()))
 				must(t, err)
 				return s
 			}
-			before := state() // kv takes longer than this to start
+			before := state()
+			x.Press("\r")
 			x.Wait(`3/3>$`)
 			x.Press("put a")
 			x.Wait(`> put a`)

@@ -33,8 +33,8 @@ func (g *VersionGate) Follow() error {
 	return nil
 }
 
-// CheckNamed returns ErrNoLeader until the leader has named a new cluster. That also raises the cluster version, so
-// that the first put has its time.
+// CheckNamed returns ErrNoLeader until the leader has named a new cluster. The entry with the name also raises the
+// cluster version, so that the time of the first put is recorded.
 func (g *VersionGate) CheckNamed() error {
 	if id, _ := g.Machine.Cluster(); id == "" {
 		return kverr.ErrNoLeader.Withf("the cluster was just created and is not ready yet")

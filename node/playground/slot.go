@@ -38,7 +38,7 @@ const (
 	Wiped   State = "wiped"   // it has no data
 	Joining State = "joining"
 	// Diverged is a node that has stopped to protect its data, because its committed log differs from that of another
-	// node. Only a lie leads to that. The node does not start again.
+	// node. Only a lie or a bug leads to that. The node does not start again.
 	Diverged State = "diverged"
 )
 

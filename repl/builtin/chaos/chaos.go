@@ -111,15 +111,14 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 		defer r.cluster.End(delay)
 	}
 	r.began, r.steps = time.Now(), r.plan(r.names())
-	failed := errors.Join(r.carryOut(ctx), r.heal(context.WithoutCancel(ctx)), r.awaitRecovery(ctx))
-	results := r.clients.stop()
-	same := r.retry(ctx, r.compare)
+	failed := r.carryOut(ctx)
+	results, unwell := r.finish(ctx)
 	if ctx.Err() != nil {
 		return r.verdict(errors.New("the run was stopped early"))
 	}
 	report := history.Check()
 	answer, wrong := verdictOf(ctx, env, report)
-	if err := errors.Join(wrong, same, failed, drawPage(env, page, report)); err != nil {
+	if err := errors.Join(wrong, unwell, failed, drawPage(env, page, report)); err != nil {
 		if wrong != nil {
 			r.emit(answer)
 		}

@@ -24,7 +24,7 @@ var plantedBugs = map[string]struct {
 }{
 	planted.NameUnconfirmedReads:     {"-for 4s -faults isolate,partition,moving-partition", 1},
 	planted.NameEarlyAcknowledgement: {"-for 4s -faults kill-all", 1},
-	// All nodes forget in which term they voted, and one returns with entries of an old term.
+	// All nodes forget in which term they voted, so a term has two leaders, and the committed logs differ.
 	// The bug often stops the cluster, and then a run takes 30 s longer.
 	planted.NameForgottenVote: {"-for 8s -faults kill-all,moving-partition", 5},
 	// A node restarts from a snapshot between a write and its repetition.

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,20 @@ const (
 	// retryPause is the time between two attempts.
 	retryPause = 50 * time.Millisecond
 )
+
+// finish heals the faults, waits for the cluster to recover, stops the clients and compares the nodes. Once one of its
+// waits has failed, it does not begin another.
+func (r *run) finish(ctx context.Context) (results, error) {
+	err := r.heal(context.WithoutCancel(ctx))
+	if err == nil {
+		err = r.awaitRecovery(ctx)
+	}
+	load := r.clients.stop()
+	if err != nil {
+		return load, errors.Join(err, r.compare(ctx))
+	}
+	return load, r.retry(ctx, r.compare)
+}
 
 // heal ends all faults but the delay of the whole run, and returns once all nodes are members with their roles.
 func (r *run) heal(ctx context.Context) error {
@@ -46,7 +61,8 @@ func (r *run) heal(ctx context.Context) error {
 	})
 }
 
-// retry calls try until it succeeds or recoverTimeout is over, and returns its last error.
+// retry calls try until it succeeds or recoverTimeout is over, and returns its last error. If a node has diverged,
+// waiting does not help, and retry returns that violation at once.
 func (r *run) retry(ctx context.Context, try func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
@@ -54,6 +70,12 @@ func (r *run) retry(ctx context.Context, try func(ctx context.Context) error) er
 		err := try(ctx)
 		if err == nil {
 			return nil
+		}
+		for _, node := range r.cluster.Nodes() {
+			if node.State == playground.Diverged {
+				stopped := &playground.StateError{Node: node.Name, State: node.State}
+				return &command.VerdictError{Kind: command.Violated, Text: stopped.Error()}
+			}
 		}
 		if !r.wait(ctx, retryPause) {
 			return fmt.Errorf("%w, %s after the last fault", err, recoverTimeout)
@@ -122,13 +144,18 @@ func (r *run) caughtUp(index uint64) error {
 	return nil
 }
 
-// compare returns an error unless all nodes have the same data at the same index of the log.
+// compare returns an error unless all nodes run, and have the same data at the same index of the log.
 func (r *run) compare(context.Context) error {
 	hashes := make(map[uint64]string) // by index
 	var diverged bool
 	var seen []string
+	var missing error
 	for _, name := range r.names() {
 		hash, index := r.cluster.Hash(name)
+		if hash == "" {
+			missing = cmp.Or(missing, fmt.Errorf("%s does not run, so its data cannot be compared", name))
+			continue
+		}
 		if other, ok := hashes[index]; ok && other != hash {
 			diverged = true
 		}
@@ -137,7 +164,10 @@ func (r *run) compare(context.Context) error {
 	}
 	switch all := strings.Join(seen, ", "); {
 	case diverged:
-		return &command.VerdictError{Kind: command.Violated, Text: "nodes have applied the same log entries but have different data: " + all}
+		text := "nodes have applied the same log entries but have different data: " + all
+		return &command.VerdictError{Kind: command.Violated, Text: text}
+	case missing != nil:
+		return missing
 	case len(hashes) > 1:
 		return fmt.Errorf("the nodes have not applied the same log entries: %s", all)
 	}

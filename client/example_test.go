@@ -210,6 +210,30 @@ func ExampleClient_Txn() {
 	// account/b: 3
 }
 
+func ExampleClient_Differences() {
+	c, ctx, done := exampleClient()
+	defer done()
+	reviewed, err := c.Put(ctx, "differences/color", []byte("blue"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.Put(ctx, "differences/color", []byte("red")); err != nil {
+		log.Fatal(err)
+	}
+	since, err := c.Differences(ctx, client.Prefix("differences/"), reviewed.Revision)
+	if err != nil {
+		log.Fatal(err)
+	}
+	for d, err := range since.All() {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Printf("%s was %s, and is %s\n", d.Last.KV.Key, d.Before.Value, d.Now().Value)
+	}
+	// Output:
+	// differences/color was blue, and is red
+}
+
 func ExampleClient_History() {
 	c, ctx, done := exampleClient()
 	defer done()

@@ -105,6 +105,8 @@ type Lease struct {
 	KeyCount uint64
 	// Keys are these keys. Only LeaseInfo sets them. One that is attached during the call may be missing.
 	Keys []string
+	// Ephemeral: WithTTL has made the lease. It is false on etcd, and on a member before kv 0.12.0.
+	Ephemeral bool
 }
 
 // Leases returns the leases by ID. One that is granted or ends during the call may be missing.
@@ -185,7 +187,10 @@ func (c *Client) listLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*
 }
 
 func leaseOf(l *kvv1.LeaseStatus) Lease {
-	out := Lease{ID: LeaseID(l.GetLease()), TTL: millis(l.GetTtlMs()), Remaining: millis(l.GetRemainingMs()), KeyCount: l.GetKeyCount()}
+	out := Lease{
+		ID: LeaseID(l.GetLease()), TTL: millis(l.GetTtlMs()), Remaining: millis(l.GetRemainingMs()),
+		KeyCount: l.GetKeyCount(), Ephemeral: l.GetEphemeral(),
+	}
 	for _, k := range l.GetKeys() {
 		out.Keys = append(out.Keys, string(k))
 	}

@@ -136,10 +136,16 @@ type Change struct {
 	KV      KeyValue
 	// Prev is the key as it was before, if the option WatchPrev was given and the key existed.
 	Prev *KeyValue
+	// LeaseEnded: the key was deleted because its lease expired or was revoked. It is false on etcd, and for a deletion
+	// from before cluster version 6.
+	LeaseEnded bool
 }
 
 func changeOf(c *kvv1.Change) Change {
-	return Change{Deleted: c.GetKind() == kvv1.Change_KIND_DELETE, KV: keyValueOf(string(c.GetKv().GetKey()), c.GetKv()), Prev: maybeKeyValue(c.GetPrev())}
+	return Change{
+		Deleted: c.GetKind() == kvv1.Change_KIND_DELETE, KV: keyValueOf(string(c.GetKv().GetKey()), c.GetKv()),
+		Prev: maybeKeyValue(c.GetPrev()), LeaseEnded: c.GetKv().GetLeaseEnded(),
+	}
 }
 
 // KeyHistory is the result of History. It reads the changes page by page while they are iterated.

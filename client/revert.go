@@ -3,8 +3,9 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 
-	"kv/client/internal/queuekey"
+	"kv/client/internal/leaserule"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -17,11 +18,15 @@ type RevertResult struct {
 	KV *KeyValue
 }
 
-// Revert gives a key the value and the lease that it had at a revision. If the key did not exist then, Revert deletes
-// it. It takes each revision that History yields for the key, although the oldest of those may be compacted.
+// Revert gives a key the value that it had at a revision. If the key did not exist then, Revert deletes it. It takes
+// each revision that History yields for the key, although the oldest of those may be compacted.
 //
-// Errors: ErrLeaseNotFound if that lease has ended, ErrInvalid for the key of a lock or an election, ErrCompacted,
-// ErrFutureRevision, and those of Put.
+// A version that had a lease returns to that lease. If it cannot, it gets the time that it has left. That is known for
+// another user's lease, and from cluster version 6 for a version that was put with a TTL. A key that has a granted
+// lease now keeps it, unless the old version had no lease.
+//
+// Errors: ErrLeaseNotFound if the old version has expired or its expiry is not known, ErrInvalid for the key of a lock
+// or an election, ErrCompacted, ErrFutureRevision, and those of Put.
 func (c *Client) Revert(ctx context.Context, key string, revision uint64) (RevertResult, error) {
 	if revision == 0 {
 		return RevertResult{}, ErrInvalid.Withf("the revision must not be 0")
@@ -34,17 +39,18 @@ func (c *Client) Revert(ctx context.Context, key string, revision uint64) (Rever
 	switch {
 	case err != nil:
 		return RevertResult{}, err
-	case isQueued(then) || isQueued(now.KV):
+	case isQueued(then.KV) || isQueued(now.KV):
 		const text = "%.100q belongs to a lock or an election, and a revert would block it or take it from its holder"
 		return RevertResult{}, ErrInvalid.Withf(text, key)
-	case then != nil && then.Lease != 0: // the request to revert would drop the lease
-		return c.putAgain(ctx, *then, now.KV)
+	case then.KV != nil && then.KV.Lease != 0: // members revert such a version only from cluster version 6
+		return c.revertLeased(ctx, then, now.KV)
 	}
 	id := new(kvv1.RequestID)
 	resp, err := invoke[kvv1.RevertResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
 		kvv1.KV_Revert_FullMethodName, &kvv1.RevertRequest{Key: []byte(key), Revision: revision, RequestId: id})
-	if errors.Is(err, ErrCompacted) && then != nil {
-		return c.putAgain(ctx, *then, now.KV)
+	if errors.Is(err, ErrCompacted) && then.KV != nil {
+		r, err := c.Txn(ctx, putAndGet(*then.KV))
+		return revertedBy(r), err
 	}
 	return RevertResult{headerOf(resp.GetHeader()), maybeKeyValue(resp.GetKv())}, err
 }
@@ -53,19 +59,19 @@ func isQueued(kv *KeyValue) bool {
 	if kv == nil {
 		return false
 	}
-	_, ok := queuekey.Parse(kv.Key, kv.Value, uint64(kv.Lease))
+	_, ok := kv.Queue()
 	return ok
 }
 
-// versionAt returns a key as it was at a revision, or nil. If the revision is compacted, the store still has the state
+// versionAt reads a key as it was at a revision. If the revision is compacted, the store still has the state
 // right before its history, and the key there may be the version that the revision wrote.
 //
 // A version from an earlier revision does not count, even if the store knows of no later one. For example, a backup has
 // a key from revision 5, revision 9 overwrites the key, and then `kv init -from` makes a cluster of that backup.
-func (c *Client) versionAt(ctx context.Context, key string, revision uint64) (*KeyValue, error) {
+func (c *Client) versionAt(ctx context.Context, key string, revision uint64) (GetResult, error) {
 	kept, refusal := c.Get(ctx, key, AtRevision(revision))
 	if !errors.Is(refusal, ErrCompacted) {
-		return kept.KV, refusal
+		return kept, refusal
 	}
 	err := refusal
 	for at := revision; errors.Is(err, ErrCompacted) && kverr.From(err).Revision > at+1; { // compactions may go on
@@ -73,28 +79,83 @@ func (c *Client) versionAt(ctx context.Context, key string, revision uint64) (*K
 		kept, err = c.Get(ctx, key, AtRevision(at))
 	}
 	if err == nil && (kept.KV == nil || kept.KV.ModRevision != revision) {
-		return nil, refusal
+		return GetResult{}, refusal
 	}
-	return kept.KV, err
+	return kept, err
 }
 
-// putAgain writes an old version of a key over the present one, which may be nil. If the key still has the old lease,
-// the caller need not own that lease.
-func (c *Client) putAgain(ctx context.Context, old KeyValue, now *KeyValue) (RevertResult, error) {
-	t := Txn{Then: []Op{OpPut(old.Key, old.Value, WithLease(old.Lease)), OpGet(old.Key)}}
-	if old.Lease != 0 && now != nil && now.Lease == old.Lease {
-		t.If = []Compare{{Key: old.Key, Field: FieldLease, Relation: Equal, Number: uint64(old.Lease)}}
-		t.Then[0] = OpPut(old.Key, old.Value, KeepLease())
+// revertLeased writes an old version with a lease over the present one, which may be nil.
+func (c *Client) revertLeased(ctx context.Context, then GetResult, now *KeyValue) (RevertResult, error) {
+	old := *then.KV
+	source, expires, err := c.stateOfLease(ctx, then)
+	for err == nil {
+		var t Txn
+		target, lease := leaserule.Absent, LeaseID(0)
+		if now != nil {
+			target, lease = leaserule.TargetOf(uint64(now.Lease), uint64(old.Lease), now.TTL != 0), now.Lease
+		}
+		action := leaserule.Decide(source, target)
+		switch action {
+		case leaserule.KeepLease:
+			t = putAndGet(old, KeepLease())
+		case leaserule.Rejoin:
+			t = putAndGet(old, WithLease(old.Lease))
+		case leaserule.PutForTimeLeft:
+			t = putAndGet(old, WithTTL(leaserule.TimeLeft(expires)))
+		default:
+			const text = "that version of the key had lease %d, which has ended"
+			return RevertResult{}, ErrLeaseNotFound.Withf(text, old.Lease)
+		}
+		t.If = []Compare{{Key: old.Key, Field: FieldLease, Relation: Equal, Number: uint64(lease)}}
+		t.Else = []Op{OpGet(old.Key)}
+		r, failure := c.Txn(ctx, t)
+		switch {
+		case action == leaserule.Rejoin && errors.Is(failure, ErrPermissionDenied): // the lease may be another user's
+			source = leaserule.Until(expires)
+		case errors.Is(failure, ErrLeaseNotFound):
+			source, expires, err = c.stateOfLease(ctx, then)
+		case failure != nil || r.Succeeded:
+			return revertedBy(r), failure
+		default:
+			now = r.Results[0].KV
+		}
 	}
-	r, err := c.Txn(ctx, t)
+	return RevertResult{}, kverr.From(err).WithOutcome(NotDone)
+}
+
+// stateOfLease finds out what has become of the lease of an old version, and when that version expires.
+func (c *Client) stateOfLease(ctx context.Context, then GetResult) (leaserule.Source, time.Time, error) {
+	old, began := then.KV, time.Now()
+	l, err := c.TimeToLive(ctx, old.Lease)
 	switch {
-	case errors.Is(err, ErrLeaseNotFound):
-		const text = "that version of the key had lease %d, which has ended"
-		return RevertResult{}, ErrLeaseNotFound.Withf(text, old.Lease)
-	case err != nil:
-		return RevertResult{}, err
-	case !r.Succeeded:
-		return c.putAgain(ctx, old, nil)
+	case !errors.Is(err, ErrLeaseNotFound):
+		return leaserule.LeaseLives, began.Add(l.Remaining), err
+	case old.TTL == 0:
+		return leaserule.Expired, time.Time{}, nil
 	}
-	return RevertResult{r.Header, r.Results[1].KV}, nil
+	since, err := c.Differences(ctx, Range{From: old.Key, To: old.Key + "\x00"}, then.Revision)
+	if err != nil {
+		return 0, time.Time{}, err
+	}
+	for d, err := range since.All() {
+		if err != nil || (d.Detached != nil && d.Detached.LeaseEnded) {
+			return leaserule.Expired, time.Time{}, err
+		}
+	}
+	s, err := c.Status(ctx, "")
+	expires := old.ModifiedAt.Add(old.TTL - s.ClockOffset) // by the clock of this process
+	return leaserule.Until(expires), expires, err
+}
+
+// putAndGet returns the transaction that writes an old version of a key, and reads the result.
+func putAndGet(old KeyValue, opts ...WriteOption) Txn {
+	return Txn{Then: []Op{OpPut(old.Key, old.Value, opts...), OpGet(old.Key)}}
+}
+
+// revertedBy returns the result of putAndGet.
+func revertedBy(r TxnResult) RevertResult {
+	if !r.Succeeded {
+		return RevertResult{}
+	}
+	return RevertResult{r.Header, r.Results[1].KV}
 }

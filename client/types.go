@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"kv/client/internal/queuekey"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -57,6 +58,26 @@ type KeyValue struct {
 	// ModifiedBy is the user who made the last change. It is "(member)" for a member's certificate or the cluster's
 	// secret, and "(lease)" for a deletion by the expiry of a lease. Otherwise it is empty in an open cluster.
 	ModifiedBy string
+	// TTL is not 0 if WithTTL has made the lease. It is the time that the lease had left at ModifiedAt.
+	TTL time.Duration
+	// Granted: the lease is from Grant. On etcd, each lease is. A version from before cluster version 6 has neither TTL
+	// nor Granted.
+	Granted bool
+}
+
+// Queue reports whether the key holds or waits for a lock or an election, of package concurrency or of etcd's clients.
+// It returns the name of that lock or election. The key must have been read with its value.
+func (kv KeyValue) Queue() (name string, ok bool) {
+	kind := queuekey.Unrecorded
+	switch {
+	case kv.Lease == 0:
+		return "", false
+	case kv.TTL != 0:
+		kind = queuekey.Ephemeral
+	case kv.Granted:
+		kind = queuekey.Granted
+	}
+	return queuekey.Parse(kv.Key, kv.Value, uint64(kv.Lease), kind)
 }
 
 // keyValueOf clips the value, because the values of a message share memory.
@@ -64,6 +85,7 @@ func keyValueOf(key string, kv *kvv1.KeyValue) KeyValue {
 	out := KeyValue{
 		Key: key, Value: slices.Clip(kv.GetValue()), Version: kv.GetVersion(), Lease: LeaseID(kv.GetLease()),
 		CreateRevision: kv.GetCreateRevision(), ModRevision: kv.GetModRevision(), ModifiedBy: kv.GetModifiedBy(),
+		TTL: millis(kv.GetTtlMs()), Granted: kv.GetGranted(),
 	}
 	if at := kv.GetModifiedAt(); at != 0 {
 		out.ModifiedAt = time.Unix(0, at).UTC()

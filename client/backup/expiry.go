@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"kv/client"
-	"kv/client/internal/queuekey"
 )
 
 // Key is a key of a backup.
@@ -39,7 +38,7 @@ func isLock(kv client.KeyValue) bool {
 	if kv.Lease == 0 {
 		return false
 	}
-	_, ok := queuekey.Parse(kv.Key, kv.Value, uint64(kv.Lease))
+	_, ok := kv.Queue()
 	return ok
 }
 

@@ -69,6 +69,9 @@ func (q *queue) enter(ctx context.Context, value []byte, wait bool) error {
 
 // await returns once the key of a call is the first.
 func (q *queue) await(ctx context.Context, call *entry, value []byte, wait bool) error {
+	if err := q.checkLease(ctx); err != nil {
+		return err
+	}
 	if err := q.removeInherited(ctx); err != nil {
 		return err
 	}
@@ -103,6 +106,19 @@ func (q *queue) await(ctx context.Context, call *entry, value []byte, wait bool)
 }
 
 func oneKey(key string) client.Range { return client.Range{From: key, To: key + "\x00"} }
+
+// checkLease refuses a session that has taken over the lease of a key with a TTL. No key of such a lease is in a queue.
+func (q *queue) checkLease(ctx context.Context) error {
+	s := q.session
+	if s.takenOver == 0 {
+		return nil
+	}
+	l, err := s.client.TimeToLive(ctx, s.lease)
+	if l.Ephemeral {
+		return client.ErrInvalid.Withf("a lock or an election needs a granted lease, but a put has made lease %d", l.ID)
+	}
+	return err
+}
 
 // removeInherited removes the keys that an earlier owner of the session's lease has left in the queue. They
 // would block it as long as the session lives.
@@ -201,7 +217,7 @@ func listQueue(
 // isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own, and from other
 // data. etcd's clients wait for all keys below the name, and so for ours.
 func isInQueue(name string, kv client.KeyValue) bool {
-	queue, ok := queuekey.Parse(kv.Key, kv.Value, uint64(kv.Lease))
+	queue, ok := kv.Queue()
 	return ok && queue == name
 }
 

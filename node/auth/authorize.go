@@ -22,6 +22,8 @@ func (c *Caller) Authorize(req any) error {
 		return c.read(keys{key: r.GetKey()})
 	case *kvv1.ListRequest:
 		return c.read(keys{within: r.GetRange()})
+	case *kvv1.DifferencesRequest:
+		return c.read(keys{within: r.GetRange()})
 	case *kvv1.WatchRequest:
 		return c.read(keys{r.GetKey(), r.GetRange()})
 	case *kvv1.PutRequest:

@@ -11,7 +11,7 @@ import (
 // and term 1 had made it. It has no members and no history, its revision has jumped (see jump), and each lease has its whole
 // time to live. Errors: those of parts, and ErrCorruptSnapshot for a state that is not possible.
 //
-// The cluster version must be at least 3. Below 5, the keys lose their times and authors.
+// The cluster version must be at least 3. The keys lose the part of their stamps that it does not record.
 func FromBackup(
 	cluster *kvv1.SetClusterCommand, head *kvv1.BackupHead, parts iter.Seq2[*kvv1.BackupPart, error],
 ) (*Machine, error) {
@@ -68,9 +68,7 @@ func (l *loader) backupPart(part *kvv1.BackupPart, revision uint64) error {
 			return l.in.corrupt("key %q is newer than the backup", kv.GetKey())
 		}
 		it := ItemOf(kv)
-		if l.state.version < kvv1.Version5 {
-			it.stamp = stamp{}
-		}
+		it.stamp = it.upTo(l.state.version)
 		if err := l.item(it); err != nil {
 			return err
 		}

@@ -85,9 +85,10 @@ func ItemOf(kv *kvv1.KeyValue) *Item {
 	if kv == nil {
 		return nil
 	}
+	f := facts{kv.GetModifiedBy(), leaseFacts{kv.GetTtlMs(), kv.GetGranted(), kv.GetLeaseEnded()}}
 	return &Item{
 		Key: string(kv.GetKey()), Value: kv.GetValue(), CreateRevision: kv.GetCreateRevision(), ModRevision: kv.GetModRevision(),
-		Version: kv.GetVersion(), Lease: kv.GetLease(), stamp: newStamp(kv.GetModifiedAt(), kv.GetModifiedBy()),
+		Version: kv.GetVersion(), Lease: kv.GetLease(), stamp: newStamp(kv.GetModifiedAt(), f),
 	}
 }
 
@@ -105,7 +106,8 @@ func (it *Item) Message(keysOnly bool) *kvv1.KeyValue {
 // Fill is Message for a caller that has made the message and its key.
 func (it *Item) Fill(kv *kvv1.KeyValue, keysOnly bool) {
 	kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease = it.CreateRevision, it.ModRevision, it.Version, it.Lease
-	kv.ModifiedAt, kv.ModifiedBy = it.time, it.author()
+	f := it.facts()
+	kv.ModifiedAt, kv.ModifiedBy, kv.TtlMs, kv.Granted, kv.LeaseEnded = it.time, f.author, f.ttl, f.granted, f.leaseEnded
 	if !keysOnly {
 		kv.Value = it.Value
 	}

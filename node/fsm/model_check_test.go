@@ -129,6 +129,7 @@ func (m *model) checkLeases(t *rapid.T, machine *Machine) {
 	var want []Lease
 	for _, id := range m.leaseIDs() {
 		want = append(want, Lease{ID: id, Grant: m.leases[id].grant, TTL: (&lease{ttl: m.leases[id].ttl}).public().TTL, Keys: len(m.keysOf(id))})
+		want[len(want)-1].Ephemeral = m.leases[id].ephemeral
 	}
 	if got := machine.Leases(0, 1000); !slices.Equal(got, want) {
 		t.Fatalf("leases %+v, want %+v", got, want)

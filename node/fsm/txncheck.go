@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -72,15 +73,18 @@ func checkCompare(c *kvv1.Compare) error {
 
 // checkOps checks a list of operations, and appends its puts and deletions to writes.
 func checkOps(ops, writes []*kvv1.RequestOp) (_ []*kvv1.RequestOp, err error) {
-	earlier := writeSet{isPut: make(map[string]bool, len(ops))}
+	written := writeSet{isPut: make(map[string]bool, len(ops))}
 	for i, op := range ops {
 		own := len(writes)
 		if writes, err = checkOp(op, writes); err == nil {
-			err = earlier.add(writes[own:])
+			err = written.add(i, writes[own:])
 		}
 		if err != nil {
 			return nil, fmt.Errorf("operation %d: %w", i+1, err)
 		}
+	}
+	if i, found := written.putInRange(); found {
+		return nil, fmt.Errorf("operation %d: %w", i+1, ErrDuplicateKey)
 	}
 	return writes, nil
 }
@@ -122,21 +126,29 @@ var (
 
 // writeSet is what some operations write. A key that one puts, no other may put or delete. Deletions may overlap.
 type writeSet struct {
-	isPut  map[string]bool // of single keys
-	ranges []Range         // that are deleted
+	isPut        map[string]bool // of single keys
+	puts, ranges []numberedWrite // the ranges are deleted
 }
 
-// add adds the writes of one operation. They may share keys, since they may be of both lists of a transaction.
-func (w *writeSet) add(writes []*kvv1.RequestOp) error {
+// numberedWrite is a put or a deletion, with the number of the operation that is or contains it.
+type numberedWrite struct {
+	op   int
+	keys Range // a put has only From
+}
+
+// add adds the writes of one operation, and checks those of single keys. They may share keys, since they may be of both
+// lists of a transaction.
+func (w *writeSet) add(number int, writes []*kvv1.RequestOp) error {
 	if slices.ContainsFunc(writes, w.collides) {
 		return ErrDuplicateKey
 	}
 	for _, op := range writes {
 		switch deletion := op.GetDelete(); {
 		case op.GetPut() != nil:
-			w.isPut[string(op.GetPut().GetKey())] = true
+			key := string(op.GetPut().GetKey())
+			w.isPut[key], w.puts = true, append(w.puts, numberedWrite{number, Range{From: key}})
 		case deletion.GetRange() != nil:
-			w.ranges = append(w.ranges, rangeOf(deletion.GetRange()))
+			w.ranges = append(w.ranges, numberedWrite{number, rangeOf(deletion.GetRange())})
 		case !w.isPut[string(deletion.GetKey())]:
 			w.isPut[string(deletion.GetKey())] = false
 		}
@@ -146,20 +158,32 @@ func (w *writeSet) add(writes []*kvv1.RequestOp) error {
 
 func (w *writeSet) collides(op *kvv1.RequestOp) bool {
 	if put := op.GetPut(); put != nil {
-		key := string(put.GetKey())
-		_, written := w.isPut[key]
-		return written || slices.ContainsFunc(w.ranges, func(r Range) bool { return r.Contains(key) })
+		_, written := w.isPut[string(put.GetKey())]
+		return written
 	}
-	if op.GetDelete().GetRange() == nil {
-		return w.isPut[string(op.GetDelete().GetKey())]
+	return op.GetDelete().GetRange() == nil && w.isPut[string(op.GetDelete().GetKey())]
+}
+
+// putInRange finds two operations of which one puts a key in a range that the other deletes. It returns the number of
+// the later one. It sorts the puts, so that its time does not grow with the product of puts and ranges.
+func (w *writeSet) putInRange() (op int, found bool) {
+	if len(w.ranges) == 0 {
+		return 0, false
 	}
-	deleted := rangeOf(op.GetDelete().GetRange())
-	for key, put := range w.isPut {
-		if put && deleted.Contains(key) {
-			return true
+	byKey := func(a, b numberedWrite) int { return strings.Compare(a.keys.From, b.keys.From) }
+	slices.SortStableFunc(w.puts, byKey)
+	for _, deleted := range w.ranges {
+		first, _ := slices.BinarySearchFunc(w.puts, deleted, byKey)
+		for _, put := range w.puts[first:] {
+			if !deleted.keys.below(put.keys.From) {
+				break
+			}
+			if put.op != deleted.op {
+				return max(put.op, deleted.op), true
+			}
 		}
 	}
-	return false
+	return 0, false
 }
 
 // CheckPut returns why a put is invalid, or nil. The machine refuses an invalid one with ErrInvalid.

@@ -14,6 +14,8 @@ import kvv1 "kv/proto/kv/v1"
 //	                                          tombstones (resume.go), and writes snapshots of format 7
 //	5        see NeededVersion                gives each version of a key its time and author (stamp.go,
 //	                                          times.go), marks permanent learners, and writes snapshots of format 8
+//	6        see NeededVersion                records the kind of each version's lease (stamp.go), lets a revert
+//	                                          keep the expiry (revert.go), and writes snapshots of format 9
 
 // NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
 // there may be members that would stop at the command. The command that raises the version is an
@@ -63,6 +65,8 @@ func (s *summary) snapshotFormat() (format, version uint32) {
 		return 6, s.version
 	case kvv1.Version4:
 		return 7, s.version
+	case kvv1.Version5:
+		return 8, s.version
 	}
 	return SnapshotFormat, s.version
 }

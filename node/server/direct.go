@@ -28,7 +28,9 @@ func (s *Server) Stopping() context.Context { return s.gate.Stopping }
 // modified. Errors are those of package kverr.
 func Do[S any, Req, Resp proto.Message](ctx context.Context, s *Server, method func(S, context.Context, Req) (Resp, error), req Req) (Resp, error) {
 	service, missing := s.implementation(req)
-	resp, err := s.gate.unary(ctx, req, missing, func(ctx context.Context) (proto.Message, error) {
+	gate := *s.gate
+	gate.ClusterVersion = nil // long transactions are only for kv's own API
+	resp, err := gate.unary(ctx, req, missing, func(ctx context.Context) (proto.Message, error) {
 		return method(service.(S), ctx, req)
 	})
 	if err != nil {

@@ -30,6 +30,8 @@ import (
 type Gate struct {
 	// ClusterID returns the ID of the node's cluster, "" while it has none.
 	ClusterID func() string
+	// ClusterVersion returns the cluster version. If it is nil, Limits.MaxFlatTxnOps does not apply.
+	ClusterVersion func() uint32
 	// Leads reports whether this member leads.
 	Leads func() bool
 	// Forward sends a call to the leader and waits for the response. Errors: the leader's, ErrNoLeader,
@@ -114,7 +116,11 @@ func (g *Gate) check(c *call) (err error) {
 	txn, _ := c.request.(*kvv1.TxnRequest)
 	c.size = sizeOf(c.request)
 	c.memory = c.size + partsOf(txn)*bounds.Element
-	if c.rule, err = g.Limits.rule(c.request); err != nil {
+	limits := g.Limits
+	if txn != nil && (g.ClusterVersion == nil || g.ClusterVersion() < kvv1.Version6) { // an older leader would refuse it
+		limits.MaxFlatTxnOps = 0
+	}
+	if c.rule, err = limits.rule(c.request); err != nil {
 		return err
 	}
 	return c.caller.Authorize(c.request)

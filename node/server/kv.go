@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
@@ -75,7 +76,27 @@ func (s *KV) Txn(ctx context.Context, req *kvv1.TxnRequest) (*kvv1.TxnResponse, 
 
 // Revert implements kvv1.KVServer.
 func (s *KV) Revert(ctx context.Context, req *kvv1.RevertRequest) (*kvv1.RevertResponse, error) {
+	if s.Machine.Version() < kvv1.Version6 {
+		if err := s.refuseLeased(ctx, req); err != nil {
+			return nil, err
+		}
+	}
 	return unary(ctx, s, req, new(kvv1.RevertResponse))
+}
+
+// refuseLeased refuses a revert to a version with a lease. Below cluster version 6, it would make the key permanent.
+func (s *KV) refuseLeased(ctx context.Context, req *kvv1.RevertRequest) error {
+	then, err := s.Get(ctx, &kvv1.GetRequest{Key: req.GetKey(), Revision: req.GetRevision()})
+	switch {
+	case errors.Is(err, kverr.ErrCompacted): // the state machine says so, too, unless it has executed this request before
+		return nil
+	case err != nil:
+		return kverr.From(err).WithOutcome(kverr.NotDone)
+	case then.GetKv().GetLease() == 0 || s.Machine.Version() >= kvv1.Version6:
+		return nil
+	}
+	const text = "that version of the key had a lease, which a revert keeps only from cluster version %d"
+	return kverr.ErrUpgrading.Withf(text, kvv1.Version6).WithAdvice("Read the old version, and put it with its lease.")
 }
 
 // Compact implements kvv1.KVServer.

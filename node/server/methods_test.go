@@ -47,6 +47,10 @@ func (echo) History(*kvv1.HistoryRequest, grpc.ServerStreamingServer[kvv1.Histor
 	return kverr.ErrInvalid.Withf("History")
 }
 
+func (echo) Differences(*kvv1.DifferencesRequest, grpc.ServerStreamingServer[kvv1.DifferencesResponse]) error {
+	return kverr.ErrInvalid.Withf("Differences")
+}
+
 func (echo) RevisionAt(context.Context, *kvv1.RevisionAtRequest) (*kvv1.RevisionAtResponse, error) {
 	return named[kvv1.RevisionAtResponse]("RevisionAt")
 }
@@ -163,6 +167,7 @@ func TestMethods(t *testing.T) {
 		"Revert":         &kvv1.RevertRequest{Key: key, Revision: 1},
 		"Compact":        &kvv1.CompactRequest{Revision: 1},
 		"History":        &kvv1.HistoryRequest{Key: key},
+		"Differences":    &kvv1.DifferencesRequest{After: 1},
 		"GrantLease":     &kvv1.GrantLeaseRequest{TtlMs: 1000},
 		"KeepAliveLease": &kvv1.KeepAliveLeaseRequest{Lease: 1},
 		"RevokeLease":    &kvv1.RevokeLeaseRequest{Lease: 1},

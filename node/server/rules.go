@@ -42,6 +42,8 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 		return rule{class: normal, count: lists}, l.checkList(r)
 	case *kvv1.HistoryRequest:
 		return rule{class: normal, count: lists}, l.checkKey(r.GetKey())
+	case *kvv1.DifferencesRequest:
+		return rule{class: normal, count: lists}, cmp.Or(l.checkRange(r.GetRange()), checkRevision(r.GetAfter()))
 	case *kvv1.RevisionAtRequest:
 		return rule{class: normal, leader: true, count: lists}, nil
 	case *kvv1.RevertRequest:

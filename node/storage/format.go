@@ -17,8 +17,9 @@ const (
 	format5 = 5 // cluster version 2; a new directory has it
 	format6 = 6 // cluster version 3
 	format7 = 7 // cluster version 4
-	// DataFormat is the newest format, that of cluster version 5.
-	DataFormat = 8
+	format8 = 8 // cluster version 5
+	// DataFormat is the newest format, that of cluster version 6.
+	DataFormat = 9
 )
 
 func formatText(format uint32) string { return fmt.Sprintf("kv data format %d\n", format) }
@@ -64,8 +65,10 @@ func (d *Dir) PredatesVersion4() bool { return d.format.Load() < format7 }
 // UseFormatOf gives the directory the format of a cluster version, so that releases without that version refuse it.
 func (d *Dir) UseFormatOf(clusterVersion uint32) error {
 	switch {
-	case clusterVersion >= kvv1.Version5:
+	case clusterVersion >= kvv1.Version6:
 		return d.raiseFormat(DataFormat)
+	case clusterVersion == kvv1.Version5:
+		return d.raiseFormat(format8)
 	case clusterVersion == kvv1.Version4:
 		return d.raiseFormat(format7)
 	case clusterVersion == kvv1.Version3:

@@ -54,7 +54,7 @@ func keyValue(kv *mvccpb.KeyValue) *kvv1.KeyValue {
 		return nil
 	}
 	return &kvv1.KeyValue{Key: kv.Key, Value: kv.Value, CreateRevision: uint64(kv.CreateRevision), ModRevision: uint64(kv.ModRevision),
-		Version: uint64(kv.Version), Lease: uint64(kv.Lease)}
+		Version: uint64(kv.Version), Lease: uint64(kv.Lease), Granted: kv.Lease != 0}
 }
 
 func keyValues(kvs []*mvccpb.KeyValue) (out []*kvv1.KeyValue) {

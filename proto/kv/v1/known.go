@@ -33,13 +33,20 @@ func (t *TxnRequest) isKnown() bool {
 }
 
 func (c *Compare) isKnown() bool {
-	return c != nil && len(c.unknownFields) == 0 && c.Range == nil &&
+	return c != nil && len(c.unknownFields) == 0 && c.Range.isKnown() &&
 		Compare_Field_name[int32(c.Field)] != "" && Compare_Relation_name[int32(c.Relation)] != ""
 }
 
+func (r *Range) isKnown() bool { return r == nil || len(r.unknownFields) == 0 }
+
+func (d *DeleteRequest) isKnown() bool {
+	return d != nil && len(d.unknownFields) == 0 && d.Range.isKnown() && d.RequestId.isKnown()
+}
+
+func (g *GetRequest) isKnown() bool { return g != nil && len(g.unknownFields) == 0 && g.Consistency == 0 }
+
 func (op *RequestOp) isKnown() bool {
-	get := op.GetGet()
-	return (op.GetPut().isKnown() || get != nil && len(get.unknownFields) == 0 && get.Consistency == 0) && len(op.unknownFields) == 0
+	return (op.GetPut().isKnown() || op.GetDelete().isKnown() || op.GetGet().isKnown()) && len(op.unknownFields) == 0
 }
 
 func allKnown[M interface{ isKnown() bool }](list []M) bool {

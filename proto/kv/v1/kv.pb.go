@@ -277,6 +277,204 @@ func (x *HistoryResponse) GetFreshness() *Freshness {
 	return nil
 }
 
+type DifferencesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Absent for all keys.
+	Range *Range `protobuf:"bytes,1,opt,name=range,proto3" json:"range,omitempty"`
+	// The earlier revision; not 0. Fails as GetRequest.revision does.
+	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	// The later revision; 0 for the newest.
+	Revision      uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DifferencesRequest) Reset() {
+	*x = DifferencesRequest{}
+	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DifferencesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DifferencesRequest) ProtoMessage() {}
+
+func (x *DifferencesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DifferencesRequest.ProtoReflect.Descriptor instead.
+func (*DifferencesRequest) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DifferencesRequest) GetRange() *Range {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+func (x *DifferencesRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *DifferencesRequest) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+type DifferencesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its revision is the later one.
+	Header      *Header       `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Differences []*Difference `protobuf:"bytes,2,rep,name=differences,proto3" json:"differences,omitempty"`
+	// The number of keys in the range that have not changed. Set on the first page.
+	Unchanged     uint64 `protobuf:"varint,3,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DifferencesResponse) Reset() {
+	*x = DifferencesResponse{}
+	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DifferencesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DifferencesResponse) ProtoMessage() {}
+
+func (x *DifferencesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DifferencesResponse.ProtoReflect.Descriptor instead.
+func (*DifferencesResponse) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DifferencesResponse) GetHeader() *Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *DifferencesResponse) GetDifferences() []*Difference {
+	if x != nil {
+		return x.Differences
+	}
+	return nil
+}
+
+func (x *DifferencesResponse) GetUnchanged() uint64 {
+	if x != nil {
+		return x.Unchanged
+	}
+	return 0
+}
+
+// Difference is a key that has changed between two revisions. It may have got its old value back meanwhile.
+type Difference struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The key at the earlier revision; absent if it did not exist.
+	Before *KeyValue `protobuf:"bytes,1,opt,name=before,proto3" json:"before,omitempty"`
+	// The last change up to the later revision.
+	Last *Change `protobuf:"bytes,2,opt,name=last,proto3" json:"last,omitempty"`
+	// If before has a lease: the change that took the key from that lease, without its value. Absent if there was none.
+	Detached *Change `protobuf:"bytes,3,opt,name=detached,proto3" json:"detached,omitempty"`
+	// The key had a version without a lease, from the earlier revision to the later one.
+	WasPermanent  bool `protobuf:"varint,4,opt,name=was_permanent,json=wasPermanent,proto3" json:"was_permanent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Difference) Reset() {
+	*x = Difference{}
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Difference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Difference) ProtoMessage() {}
+
+func (x *Difference) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Difference.ProtoReflect.Descriptor instead.
+func (*Difference) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Difference) GetBefore() *KeyValue {
+	if x != nil {
+		return x.Before
+	}
+	return nil
+}
+
+func (x *Difference) GetLast() *Change {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *Difference) GetDetached() *Change {
+	if x != nil {
+		return x.Detached
+	}
+	return nil
+}
+
+func (x *Difference) GetWasPermanent() bool {
+	if x != nil {
+		return x.WasPermanent
+	}
+	return false
+}
+
 type RevisionAtRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to When:
@@ -290,7 +488,7 @@ type RevisionAtRequest struct {
 
 func (x *RevisionAtRequest) Reset() {
 	*x = RevisionAtRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -302,7 +500,7 @@ func (x *RevisionAtRequest) String() string {
 func (*RevisionAtRequest) ProtoMessage() {}
 
 func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -315,7 +513,7 @@ func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAtRequest.ProtoReflect.Descriptor instead.
 func (*RevisionAtRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RevisionAtRequest) GetWhen() isRevisionAtRequest_When {
@@ -373,7 +571,7 @@ type RevisionAtResponse struct {
 
 func (x *RevisionAtResponse) Reset() {
 	*x = RevisionAtResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_kv_v1_kv_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -385,7 +583,7 @@ func (x *RevisionAtResponse) String() string {
 func (*RevisionAtResponse) ProtoMessage() {}
 
 func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_kv_v1_kv_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -398,7 +596,7 @@ func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAtResponse.ProtoReflect.Descriptor instead.
 func (*RevisionAtResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RevisionAtResponse) GetHeader() *Header {
@@ -447,7 +645,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_kv_v1_kv_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +657,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_kv_v1_kv_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +670,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WatchRequest) GetKey() []byte {
@@ -552,7 +750,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_kv_v1_kv_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +762,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_kv_v1_kv_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +775,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatchResponse) GetHeader() *Header {
@@ -623,7 +821,21 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12'\n" +
 	"\x0foldest_revision\x18\x03 \x01(\x04R\x0eoldestRevision\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x12.\n" +
-	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"E\n" +
+	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"j\n" +
+	"\x12DifferencesRequest\x12\"\n" +
+	"\x05range\x18\x01 \x01(\v2\f.kv.v1.RangeR\x05range\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\x8f\x01\n" +
+	"\x13DifferencesResponse\x12%\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x123\n" +
+	"\vdifferences\x18\x02 \x03(\v2\x11.kv.v1.DifferenceR\vdifferences\x12\x1c\n" +
+	"\tunchanged\x18\x03 \x01(\x04R\tunchanged\"\xa8\x01\n" +
+	"\n" +
+	"Difference\x12'\n" +
+	"\x06before\x18\x01 \x01(\v2\x0f.kv.v1.KeyValueR\x06before\x12!\n" +
+	"\x04last\x18\x02 \x01(\v2\r.kv.v1.ChangeR\x04last\x12)\n" +
+	"\bdetached\x18\x03 \x01(\v2\r.kv.v1.ChangeR\bdetached\x12#\n" +
+	"\rwas_permanent\x18\x04 \x01(\bR\fwasPermanent\"E\n" +
 	"\x11RevisionAtRequest\x12\x14\n" +
 	"\x04time\x18\x01 \x01(\x10H\x00R\x04time\x12\x12\n" +
 	"\x03ago\x18\x02 \x01(\x03H\x00R\x03agoB\x06\n" +
@@ -647,14 +859,15 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\rWatchResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more2\xd9\x04\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more2\xa1\x05\n" +
 	"\x02KV\x12,\n" +
 	"\x03Put\x12\x11.kv.v1.PutRequest\x1a\x12.kv.v1.PutResponse\x12,\n" +
 	"\x03Get\x12\x11.kv.v1.GetRequest\x1a\x12.kv.v1.GetResponse\x125\n" +
 	"\x06Delete\x12\x14.kv.v1.DeleteRequest\x1a\x15.kv.v1.DeleteResponse\x121\n" +
 	"\x04List\x12\x12.kv.v1.ListRequest\x1a\x13.kv.v1.ListResponse0\x01\x12,\n" +
 	"\x03Txn\x12\x11.kv.v1.TxnRequest\x1a\x12.kv.v1.TxnResponse\x12:\n" +
-	"\aHistory\x12\x15.kv.v1.HistoryRequest\x1a\x16.kv.v1.HistoryResponse0\x01\x12A\n" +
+	"\aHistory\x12\x15.kv.v1.HistoryRequest\x1a\x16.kv.v1.HistoryResponse0\x01\x12F\n" +
+	"\vDifferences\x12\x19.kv.v1.DifferencesRequest\x1a\x1a.kv.v1.DifferencesResponse0\x01\x12A\n" +
 	"\n" +
 	"RevisionAt\x12\x18.kv.v1.RevisionAtRequest\x1a\x19.kv.v1.RevisionAtResponse\x125\n" +
 	"\x06Revert\x12\x14.kv.v1.RevertRequest\x1a\x15.kv.v1.RevertResponse\x128\n" +
@@ -675,78 +888,89 @@ func file_kv_v1_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_kv_v1_kv_proto_goTypes = []any{
-	(Change_Kind)(0),           // 0: kv.v1.Change.Kind
-	(*Change)(nil),             // 1: kv.v1.Change
-	(*HistoryRequest)(nil),     // 2: kv.v1.HistoryRequest
-	(*HistoryResponse)(nil),    // 3: kv.v1.HistoryResponse
-	(*RevisionAtRequest)(nil),  // 4: kv.v1.RevisionAtRequest
-	(*RevisionAtResponse)(nil), // 5: kv.v1.RevisionAtResponse
-	(*WatchRequest)(nil),       // 6: kv.v1.WatchRequest
-	(*WatchResponse)(nil),      // 7: kv.v1.WatchResponse
-	(*KeyValue)(nil),           // 8: kv.v1.KeyValue
-	(Consistency)(0),           // 9: kv.v1.Consistency
-	(*Header)(nil),             // 10: kv.v1.Header
-	(*Freshness)(nil),          // 11: kv.v1.Freshness
-	(*Range)(nil),              // 12: kv.v1.Range
-	(*PutRequest)(nil),         // 13: kv.v1.PutRequest
-	(*GetRequest)(nil),         // 14: kv.v1.GetRequest
-	(*DeleteRequest)(nil),      // 15: kv.v1.DeleteRequest
-	(*ListRequest)(nil),        // 16: kv.v1.ListRequest
-	(*TxnRequest)(nil),         // 17: kv.v1.TxnRequest
-	(*RevertRequest)(nil),      // 18: kv.v1.RevertRequest
-	(*CompactRequest)(nil),     // 19: kv.v1.CompactRequest
-	(*StreamRequest)(nil),      // 20: kv.v1.StreamRequest
-	(*PutResponse)(nil),        // 21: kv.v1.PutResponse
-	(*GetResponse)(nil),        // 22: kv.v1.GetResponse
-	(*DeleteResponse)(nil),     // 23: kv.v1.DeleteResponse
-	(*ListResponse)(nil),       // 24: kv.v1.ListResponse
-	(*TxnResponse)(nil),        // 25: kv.v1.TxnResponse
-	(*RevertResponse)(nil),     // 26: kv.v1.RevertResponse
-	(*CompactResponse)(nil),    // 27: kv.v1.CompactResponse
-	(*StreamResponse)(nil),     // 28: kv.v1.StreamResponse
+	(Change_Kind)(0),            // 0: kv.v1.Change.Kind
+	(*Change)(nil),              // 1: kv.v1.Change
+	(*HistoryRequest)(nil),      // 2: kv.v1.HistoryRequest
+	(*HistoryResponse)(nil),     // 3: kv.v1.HistoryResponse
+	(*DifferencesRequest)(nil),  // 4: kv.v1.DifferencesRequest
+	(*DifferencesResponse)(nil), // 5: kv.v1.DifferencesResponse
+	(*Difference)(nil),          // 6: kv.v1.Difference
+	(*RevisionAtRequest)(nil),   // 7: kv.v1.RevisionAtRequest
+	(*RevisionAtResponse)(nil),  // 8: kv.v1.RevisionAtResponse
+	(*WatchRequest)(nil),        // 9: kv.v1.WatchRequest
+	(*WatchResponse)(nil),       // 10: kv.v1.WatchResponse
+	(*KeyValue)(nil),            // 11: kv.v1.KeyValue
+	(Consistency)(0),            // 12: kv.v1.Consistency
+	(*Header)(nil),              // 13: kv.v1.Header
+	(*Freshness)(nil),           // 14: kv.v1.Freshness
+	(*Range)(nil),               // 15: kv.v1.Range
+	(*PutRequest)(nil),          // 16: kv.v1.PutRequest
+	(*GetRequest)(nil),          // 17: kv.v1.GetRequest
+	(*DeleteRequest)(nil),       // 18: kv.v1.DeleteRequest
+	(*ListRequest)(nil),         // 19: kv.v1.ListRequest
+	(*TxnRequest)(nil),          // 20: kv.v1.TxnRequest
+	(*RevertRequest)(nil),       // 21: kv.v1.RevertRequest
+	(*CompactRequest)(nil),      // 22: kv.v1.CompactRequest
+	(*StreamRequest)(nil),       // 23: kv.v1.StreamRequest
+	(*PutResponse)(nil),         // 24: kv.v1.PutResponse
+	(*GetResponse)(nil),         // 25: kv.v1.GetResponse
+	(*DeleteResponse)(nil),      // 26: kv.v1.DeleteResponse
+	(*ListResponse)(nil),        // 27: kv.v1.ListResponse
+	(*TxnResponse)(nil),         // 28: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 29: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 30: kv.v1.CompactResponse
+	(*StreamResponse)(nil),      // 31: kv.v1.StreamResponse
 }
 var file_kv_v1_kv_proto_depIdxs = []int32{
 	0,  // 0: kv.v1.Change.kind:type_name -> kv.v1.Change.Kind
-	8,  // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
-	8,  // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
-	9,  // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
-	10, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
+	11, // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
+	11, // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
+	12, // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
+	13, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
 	1,  // 5: kv.v1.HistoryResponse.changes:type_name -> kv.v1.Change
-	11, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
-	10, // 7: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
-	12, // 8: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
-	9,  // 9: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
-	10, // 10: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
-	1,  // 11: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
-	13, // 12: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
-	14, // 13: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
-	15, // 14: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
-	16, // 15: kv.v1.KV.List:input_type -> kv.v1.ListRequest
-	17, // 16: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
-	2,  // 17: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
-	4,  // 18: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
-	18, // 19: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
-	19, // 20: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
-	6,  // 21: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
-	20, // 22: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
-	21, // 23: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
-	22, // 24: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
-	23, // 25: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
-	24, // 26: kv.v1.KV.List:output_type -> kv.v1.ListResponse
-	25, // 27: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
-	3,  // 28: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
-	5,  // 29: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
-	26, // 30: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
-	27, // 31: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
-	7,  // 32: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
-	28, // 33: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
-	23, // [23:34] is the sub-list for method output_type
-	12, // [12:23] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	14, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
+	15, // 7: kv.v1.DifferencesRequest.range:type_name -> kv.v1.Range
+	13, // 8: kv.v1.DifferencesResponse.header:type_name -> kv.v1.Header
+	6,  // 9: kv.v1.DifferencesResponse.differences:type_name -> kv.v1.Difference
+	11, // 10: kv.v1.Difference.before:type_name -> kv.v1.KeyValue
+	1,  // 11: kv.v1.Difference.last:type_name -> kv.v1.Change
+	1,  // 12: kv.v1.Difference.detached:type_name -> kv.v1.Change
+	13, // 13: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
+	15, // 14: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
+	12, // 15: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
+	13, // 16: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
+	1,  // 17: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
+	16, // 18: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
+	17, // 19: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
+	18, // 20: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
+	19, // 21: kv.v1.KV.List:input_type -> kv.v1.ListRequest
+	20, // 22: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
+	2,  // 23: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
+	4,  // 24: kv.v1.KV.Differences:input_type -> kv.v1.DifferencesRequest
+	7,  // 25: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
+	21, // 26: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
+	22, // 27: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
+	9,  // 28: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
+	23, // 29: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
+	24, // 30: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
+	25, // 31: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
+	26, // 32: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
+	27, // 33: kv.v1.KV.List:output_type -> kv.v1.ListResponse
+	28, // 34: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
+	3,  // 35: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
+	5,  // 36: kv.v1.KV.Differences:output_type -> kv.v1.DifferencesResponse
+	8,  // 37: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
+	29, // 38: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
+	30, // 39: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
+	10, // 40: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
+	31, // 41: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
+	30, // [30:42] is the sub-list for method output_type
+	18, // [18:30] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_kv_proto_init() }
@@ -755,7 +979,7 @@ func file_kv_v1_kv_proto_init() {
 		return
 	}
 	file_kv_v1_operation_proto_init()
-	file_kv_v1_kv_proto_msgTypes[3].OneofWrappers = []any{
+	file_kv_v1_kv_proto_msgTypes[6].OneofWrappers = []any{
 		(*RevisionAtRequest_Time)(nil),
 		(*RevisionAtRequest_Ago)(nil),
 	}
@@ -765,7 +989,7 @@ func file_kv_v1_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_kv_proto_rawDesc), len(file_kv_v1_kv_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   7,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,17 +21,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	KV_Put_FullMethodName        = "/kv.v1.KV/Put"
-	KV_Get_FullMethodName        = "/kv.v1.KV/Get"
-	KV_Delete_FullMethodName     = "/kv.v1.KV/Delete"
-	KV_List_FullMethodName       = "/kv.v1.KV/List"
-	KV_Txn_FullMethodName        = "/kv.v1.KV/Txn"
-	KV_History_FullMethodName    = "/kv.v1.KV/History"
-	KV_RevisionAt_FullMethodName = "/kv.v1.KV/RevisionAt"
-	KV_Revert_FullMethodName     = "/kv.v1.KV/Revert"
-	KV_Compact_FullMethodName    = "/kv.v1.KV/Compact"
-	KV_Watch_FullMethodName      = "/kv.v1.KV/Watch"
-	KV_Stream_FullMethodName     = "/kv.v1.KV/Stream"
+	KV_Put_FullMethodName         = "/kv.v1.KV/Put"
+	KV_Get_FullMethodName         = "/kv.v1.KV/Get"
+	KV_Delete_FullMethodName      = "/kv.v1.KV/Delete"
+	KV_List_FullMethodName        = "/kv.v1.KV/List"
+	KV_Txn_FullMethodName         = "/kv.v1.KV/Txn"
+	KV_History_FullMethodName     = "/kv.v1.KV/History"
+	KV_Differences_FullMethodName = "/kv.v1.KV/Differences"
+	KV_RevisionAt_FullMethodName  = "/kv.v1.KV/RevisionAt"
+	KV_Revert_FullMethodName      = "/kv.v1.KV/Revert"
+	KV_Compact_FullMethodName     = "/kv.v1.KV/Compact"
+	KV_Watch_FullMethodName       = "/kv.v1.KV/Watch"
+	KV_Stream_FullMethodName      = "/kv.v1.KV/Stream"
 )
 
 // KVClient is the client API for KV service.
@@ -54,11 +55,16 @@ type KVClient interface {
 	Txn(ctx context.Context, in *TxnRequest, opts ...grpc.CallOption) (*TxnResponse, error)
 	// History streams the versions of a key that are kept, newest first.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HistoryResponse], error)
+	// Differences streams the keys of a range that were written or deleted after a revision, in their order. Its cost
+	// depends on the changes since that revision, and not on the size of the range. Members before kv 0.12.0 lack it.
+	Differences(ctx context.Context, in *DifferencesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DifferencesResponse], error)
 	// RevisionAt returns the revision that the store had at a time. It fails with COMPACTED for a time before the history
 	// or without a record, and with INVALID for a time in the future, or one that could mean several revisions.
 	RevisionAt(ctx context.Context, in *RevisionAtRequest, opts ...grpc.CallOption) (*RevisionAtResponse, error)
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
-	// then. The key has no lease afterwards. To keep its lease, read the old version and put it.
+	// then. A version that had a lease returns to that lease. If the lease has ended, a version that was put with
+	// ttl_ms gets the time that it has left, and any other fails with LEASE_NOT_FOUND. A key that has a granted lease now
+	// keeps it, unless the old version had no lease. Below cluster version 6, a version with a lease fails with UPGRADING.
 	Revert(ctx context.Context, in *RevertRequest, opts ...grpc.CallOption) (*RevertResponse, error)
 	// Compact drops the history before a revision.
 	Compact(ctx context.Context, in *CompactRequest, opts ...grpc.CallOption) (*CompactResponse, error)
@@ -158,6 +164,25 @@ func (c *kVClient) History(ctx context.Context, in *HistoryRequest, opts ...grpc
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KV_HistoryClient = grpc.ServerStreamingClient[HistoryResponse]
 
+func (c *kVClient) Differences(ctx context.Context, in *DifferencesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DifferencesResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[2], KV_Differences_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[DifferencesRequest, DifferencesResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KV_DifferencesClient = grpc.ServerStreamingClient[DifferencesResponse]
+
 func (c *kVClient) RevisionAt(ctx context.Context, in *RevisionAtRequest, opts ...grpc.CallOption) (*RevisionAtResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RevisionAtResponse)
@@ -190,7 +215,7 @@ func (c *kVClient) Compact(ctx context.Context, in *CompactRequest, opts ...grpc
 
 func (c *kVClient) Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[2], KV_Watch_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[3], KV_Watch_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -209,7 +234,7 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 
 func (c *kVClient) Stream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[StreamRequest, StreamResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[3], KV_Stream_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[4], KV_Stream_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -240,11 +265,16 @@ type KVServer interface {
 	Txn(context.Context, *TxnRequest) (*TxnResponse, error)
 	// History streams the versions of a key that are kept, newest first.
 	History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error
+	// Differences streams the keys of a range that were written or deleted after a revision, in their order. Its cost
+	// depends on the changes since that revision, and not on the size of the range. Members before kv 0.12.0 lack it.
+	Differences(*DifferencesRequest, grpc.ServerStreamingServer[DifferencesResponse]) error
 	// RevisionAt returns the revision that the store had at a time. It fails with COMPACTED for a time before the history
 	// or without a record, and with INVALID for a time in the future, or one that could mean several revisions.
 	RevisionAt(context.Context, *RevisionAtRequest) (*RevisionAtResponse, error)
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
-	// then. The key has no lease afterwards. To keep its lease, read the old version and put it.
+	// then. A version that had a lease returns to that lease. If the lease has ended, a version that was put with
+	// ttl_ms gets the time that it has left, and any other fails with LEASE_NOT_FOUND. A key that has a granted lease now
+	// keeps it, unless the old version had no lease. Below cluster version 6, a version with a lease fails with UPGRADING.
 	Revert(context.Context, *RevertRequest) (*RevertResponse, error)
 	// Compact drops the history before a revision.
 	Compact(context.Context, *CompactRequest) (*CompactResponse, error)
@@ -282,6 +312,9 @@ func (UnimplementedKVServer) Txn(context.Context, *TxnRequest) (*TxnResponse, er
 }
 func (UnimplementedKVServer) History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error {
 	return status.Error(codes.Unimplemented, "method History not implemented")
+}
+func (UnimplementedKVServer) Differences(*DifferencesRequest, grpc.ServerStreamingServer[DifferencesResponse]) error {
+	return status.Error(codes.Unimplemented, "method Differences not implemented")
 }
 func (UnimplementedKVServer) RevisionAt(context.Context, *RevisionAtRequest) (*RevisionAtResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RevisionAt not implemented")
@@ -412,6 +445,17 @@ func _KV_History_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KV_HistoryServer = grpc.ServerStreamingServer[HistoryResponse]
 
+func _KV_Differences_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(DifferencesRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(KVServer).Differences(m, &grpc.GenericServerStream[DifferencesRequest, DifferencesResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KV_DifferencesServer = grpc.ServerStreamingServer[DifferencesResponse]
+
 func _KV_RevisionAt_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RevisionAtRequest)
 	if err := dec(in); err != nil {
@@ -529,6 +573,11 @@ var KV_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "History",
 			Handler:       _KV_History_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Differences",
+			Handler:       _KV_Differences_Handler,
 			ServerStreams: true,
 		},
 		{

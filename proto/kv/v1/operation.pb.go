@@ -480,7 +480,16 @@ type KeyValue struct {
 	ModifiedAt int64 `protobuf:"fixed64,7,opt,name=modified_at,json=modifiedAt,proto3" json:"modified_at,omitempty"`
 	// The user who wrote this version. It is "(member)" for a member's certificate or the cluster's secret, and
 	// "(lease)" for a deletion by the expiry of a lease. Otherwise it is empty in an open cluster.
-	ModifiedBy    string `protobuf:"bytes,8,opt,name=modified_by,json=modifiedBy,proto3" json:"modified_by,omitempty"`
+	ModifiedBy string `protobuf:"bytes,8,opt,name=modified_by,json=modifiedBy,proto3" json:"modified_by,omitempty"`
+	// From cluster version 6, a version with a lease has one of the next two fields.
+	//
+	// If not 0, a put with ttl_ms has made the lease. This is the time that the lease had left at modified_at. It stays
+	// known after the lease has ended, as the lease does when its key is deleted or put again.
+	TtlMs uint64 `protobuf:"varint,9,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	// A client has granted the lease.
+	Granted bool `protobuf:"varint,10,opt,name=granted,proto3" json:"granted,omitempty"`
+	// Only for a deletion: the key was deleted because its lease expired or was revoked. From cluster version 6.
+	LeaseEnded    bool `protobuf:"varint,11,opt,name=lease_ended,json=leaseEnded,proto3" json:"lease_ended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -569,6 +578,27 @@ func (x *KeyValue) GetModifiedBy() string {
 		return x.ModifiedBy
 	}
 	return ""
+}
+
+func (x *KeyValue) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *KeyValue) GetGranted() bool {
+	if x != nil {
+		return x.Granted
+	}
+	return false
+}
+
+func (x *KeyValue) GetLeaseEnded() bool {
+	if x != nil {
+		return x.LeaseEnded
+	}
+	return false
 }
 
 // Range is the keys k with from <= k and, unless to is empty, k < to, compared as bytes. The
@@ -3022,7 +3052,7 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\x06Leader\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x12\n" +
-	"\x04term\x18\x03 \x01(\x04R\x04term\"\xf0\x01\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\"\xc2\x02\n" +
 	"\bKeyValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12'\n" +
@@ -3033,7 +3063,12 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\vmodified_at\x18\a \x01(\x10R\n" +
 	"modifiedAt\x12\x1f\n" +
 	"\vmodified_by\x18\b \x01(\tR\n" +
-	"modifiedBy\"+\n" +
+	"modifiedBy\x12\x15\n" +
+	"\x06ttl_ms\x18\t \x01(\x04R\x05ttlMs\x12\x18\n" +
+	"\agranted\x18\n" +
+	" \x01(\bR\agranted\x12\x1f\n" +
+	"\vlease_ended\x18\v \x01(\bR\n" +
+	"leaseEnded\"+\n" +
 	"\x05Range\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\fR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\fR\x02to\"}\n" +

@@ -1,0 +1,173 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"google.golang.org/protobuf/proto"
+
+	"kv/internal/pairs"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// Difference is a key that was written or deleted after a revision. It may have got its old value back meanwhile.
+type Difference struct {
+	// Before is the key as it was at that revision; nil if it did not exist.
+	Before *KeyValue
+	// Last is the last change of the key.
+	Last Change
+	// Detached is the change that took the key from the lease that Before has. It lacks the value. It is nil if there
+	// was no such change, or if that is not known.
+	Detached *Change
+	// WasPermanent: one of the versions from Before to Last has no lease.
+	WasPermanent bool
+}
+
+// Now returns the key as it is; nil if it does not exist.
+func (d Difference) Now() *KeyValue {
+	if d.Last.Deleted {
+		return nil
+	}
+	return &d.Last.KV
+}
+
+// Differences is the result of Client.Differences. It reads them page by page while they are iterated; all of them end
+// at the revision in the Header. It is for one goroutine, except for Close. Iterate it to the end, or close it.
+type Differences struct {
+	Header
+
+	all       iter.Seq2[Difference, error]
+	unchanged uint64
+	close     func()
+}
+
+// Differences reads the keys of a range that were written or deleted after a revision. The cost depends on the changes
+// since that revision, and not on the size of the range. Its time is bounded as that of List.
+//
+// Below cluster version 6, and on etcd, it compares two listings of the range instead. It then misses a key that was
+// created and deleted again, and knows neither the revision nor the author of a deletion.
+//
+// Errors: those of List with AtRevision.
+func (c *Client) Differences(ctx context.Context, keys Range, after uint64) (*Differences, error) {
+	if after == 0 {
+		return nil, ErrInvalid.Withf("the revision must not be 0")
+	}
+	d, err := c.askDifferences(ctx, &kvv1.DifferencesRequest{Range: keys.proto(), After: after})
+	if errors.Is(err, ErrUpgrading) || errors.Is(err, ErrUnsupported) {
+		return c.compareListings(ctx, keys, after)
+	}
+	return d, err
+}
+
+// All yields the differences in the order of their keys. It can be used once. After an error, which comes last and
+// with a zero Difference, some are missing.
+func (d *Differences) All() iter.Seq2[Difference, error] { return d.all }
+
+// Unchanged returns, after All has ended, how many other keys the range has.
+func (d *Differences) Unchanged() uint64 { return d.unchanged }
+
+// Close ends the reading. It may be called at any time, from any goroutine and repeatedly.
+func (d *Differences) Close() { d.close() }
+
+// askDifferences lets a member find the differences.
+func (c *Client) askDifferences(ctx context.Context, req *kvv1.DifferencesRequest) (*Differences, error) {
+	if err := c.needVersion(ctx, kvv1.Version6); err != nil {
+		return nil, err
+	}
+	p, err := openPages[kvv1.DifferencesResponse](ctx, c, readConfig{}, kvv1.KV_Differences_FullMethodName, req)
+	if err != nil {
+		return nil, err
+	}
+	rest := &differencesRest{asked: req, revision: p.header.GetRevision()}
+	all := func(yield func(Difference, error) bool) {
+		for page, err := range p.all(rest) {
+			if err != nil {
+				yield(Difference{}, err)
+				return
+			}
+			for _, m := range page.GetDifferences() {
+				d := differenceOf(m)
+				rest.last = d.Last.KV.Key
+				if !p.admit() || !yield(d, nil) {
+					return
+				}
+			}
+		}
+	}
+	return &Differences{headerOf(p.header), all, p.stream.First.GetUnchanged(), p.close}, nil
+}
+
+func differenceOf(m *kvv1.Difference) Difference {
+	d := Difference{Before: maybeKeyValue(m.GetBefore()), Last: changeOf(m.GetLast()), WasPermanent: m.GetWasPermanent()}
+	if m.GetDetached() != nil {
+		d.Detached = new(changeOf(m.GetDetached()))
+	}
+	return d
+}
+
+// differencesRest is the rest of the differences: those after the last key, up to the revision of the first page.
+type differencesRest struct {
+	asked    *kvv1.DifferencesRequest
+	revision uint64
+	last     string // the last key that was yielded; "" before the first
+}
+
+func (r *differencesRest) request(kvv1.Consistency) proto.Message {
+	req := proto.CloneOf(r.asked)
+	req.Revision = r.revision
+	if r.last != "" {
+		req.Range.From = []byte(r.last + "\x00")
+	}
+	return req
+}
+
+// check has nothing to do, because a member refuses the request unless it has both revisions.
+func (*differencesRest) check(*kvv1.DifferencesResponse) error { return nil }
+
+// compareListings finds the differences for a cluster that cannot: it lists the range at both revisions.
+func (c *Client) compareListings(ctx context.Context, keys Range, after uint64) (*Differences, error) {
+	then, err := c.List(ctx, "", Within(keys), AtRevision(after))
+	if err != nil {
+		return nil, err
+	}
+	now, err := c.List(ctx, "", Within(keys))
+	if err != nil {
+		then.Close()
+		return nil, err
+	}
+	d := &Differences{Header: now.Header, close: func() { then.Close(); now.Close() }}
+	d.all = func(yield func(Difference, error) bool) {
+		defer d.close()
+		for p, err := range pairs.ByKey(then.All(), now.All(), keyOf, keyOf) {
+			switch {
+			case err != nil:
+				yield(Difference{}, err)
+				return
+			case p.Right != nil && p.Right.ModRevision <= after:
+				d.unchanged++
+			case !yield(differenceBetween(p.Left, p.Right), nil):
+				return
+			}
+		}
+	}
+	return d, nil
+}
+
+func keyOf(kv KeyValue) string { return kv.Key }
+
+// differenceBetween returns what two versions of a key tell about the changes between them. One of them may be nil.
+func differenceBetween(before, now *KeyValue) Difference {
+	d := Difference{Before: before, WasPermanent: before != nil && before.Lease == 0}
+	if now == nil {
+		d.Last = Change{Deleted: true, KV: KeyValue{Key: before.Key}}
+		return d
+	}
+	d.Last.KV, d.WasPermanent = *now, d.WasPermanent || now.Lease == 0
+	wasOverwritten := before != nil && before.CreateRevision == now.CreateRevision
+	if wasOverwritten && before.Lease != 0 && before.Lease != now.Lease {
+		d.Detached = &Change{KV: *now}
+		d.Detached.KV.Value = nil
+	}
+	return d
+}

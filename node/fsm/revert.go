@@ -1,0 +1,57 @@
+package fsm
+
+import kvv1 "kv/proto/kv/v1"
+
+// revert gives a key the value that it had at a revision, or deletes it if it did not exist then.
+func (t *txn) revert(req *kvv1.RevertRequest) (*kvv1.RevertResponse, error) {
+	revision, err := t.state.readable(req.GetRevision())
+	if err != nil {
+		return nil, err
+	}
+	now, then := t.keys.Get(req.GetKey()), t.state.whileLocked(revision).Get(req.GetKey())
+	if then == nil {
+		if now != nil {
+			t.remove(now)
+		}
+		return &kvv1.RevertResponse{}, nil
+	}
+	lease, err := t.leaseForRevert(then, now)
+	if err != nil {
+		return nil, err
+	}
+	it := newItem(req.GetKey(), then.Value, t.revision, now, lease)
+	t.write(it, now)
+	return &kvv1.RevertResponse{Kv: it.Message(false)}, nil
+}
+
+// leaseForRevert returns the lease with which an old version is written over the present one, which may be nil. The
+// old value must not live longer than it would have, and a key must not be taken from a lease that its owner renews.
+// Package client/internal/leaserule has the same rule for clients.
+//
+// Below cluster version 6, the key loses its lease. Members do not propose such a revert, but old logs have them.
+func (t *txn) leaseForRevert(then, now *Item) (uint64, error) {
+	if then.Lease == 0 || t.state.version < kvv1.Version6 {
+		return 0, nil
+	}
+	isAlive, left := t.state.leases.get(then.Lease) != nil, then.timeLeft(t.stamp.time)
+	switch {
+	case !isAlive && (left == 0 || t.state.wasRevoked(then)):
+		return 0, ErrLeaseNotFound
+	case now != nil && now.Lease != 0 && (now.Lease == then.Lease || !t.state.leases.get(now.Lease).ephemeral):
+		return now.Lease, nil
+	case isAlive:
+		return t.lease(then.Lease, 0)
+	}
+	return t.lease(0, left)
+}
+
+// wasRevoked reports whether the end of an old version's lease has deleted the key, and not a client's write. The
+// version must be one that can be read.
+func (s *state) wasRevoked(old *Item) bool {
+	for it := s.table.newest([]byte(old.Key)); it != old; it = it.older {
+		if it.facts().leaseEnded && it.older.Lease == old.Lease {
+			return true
+		}
+	}
+	return false
+}

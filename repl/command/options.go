@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/moment"
 	"kv/internal/words"
 )
 
@@ -96,10 +97,10 @@ func Nonzero[V comparable](parse func(string) (V, error)) func(string) (V, error
 	}
 }
 
-// Duration parses a time span such as 30s or 1.5h that is not negative.
+// Duration parses a time span such as 30s, 1.5h or 7d that is not negative.
 func Duration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if err != nil || d < 0 {
+	d, ok := moment.ParseDuration(text)
+	if !ok {
 		return 0, errors.New("not a duration such as 500ms, 30s or 2h")
 	}
 	return d, nil
@@ -134,6 +135,19 @@ func Seconds(text string) (time.Duration, error) {
 		return d, nil
 	}
 	return Duration(text)
+}
+
+// Since parses the time from which a command looks at the past. A bare number is seconds before now.
+func Since(text string) (moment.Time, error) {
+	const mostSeconds = 1e9 * time.Second // Unix time has been above that since 2001
+	ago, err := Seconds(text)
+	switch {
+	case err != nil:
+		return moment.Parse(text)
+	case ago > mostSeconds && bareNumber.MatchString(text):
+		return moment.Time{}, fmt.Errorf("a number means seconds before now; for a Unix time, write @%s", text)
+	}
+	return moment.Time{Ago: ago}, nil
 }
 
 var bareNumber = words.Regexp(`^\d+(\.\d+)?$`)

@@ -56,7 +56,7 @@ func revertRange(ctx context.Context, env *command.Env, keys client.Range, to wh
 			return nil, err
 		}
 	}
-	revision, err := to.resolve(ctx, env)
+	revision, err := to.announce(ctx, env)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func revertRange(ctx context.Context, env *command.Env, keys client.Range, to wh
 
 // revertKey puts one key back.
 func revertKey(ctx context.Context, env *command.Env, key string, to when, yes bool) (any, error) {
-	revision, err := to.resolve(ctx, env)
+	revision, err := to.announce(ctx, env)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func revertKey(ctx context.Context, env *command.Env, key string, to when, yes b
 		return nil, kverr.Advise(command.Misuse("%s is a folder, and not a key", syntax.Quote(key)),
 			"To revert all of its keys, write `"+line+"`.")
 	}
-	isTyped := to.time == "" // so it may be a version
+	isTyped := to.time == nil // so it may be a version
 	if !yes {
 		confirmed, err := confirmRevert(ctx, env, key, revision, isTyped)
 		if !confirmed {

@@ -26,8 +26,8 @@ func TestTimeStandsForARevision(t *testing.T) {
 		for _, c := range []struct{ line, want string }{
 			{"history shop/db", "REV  WHEN  VALUE\n4  2 min ago  db9\n2  22 min ago  db2\n"},
 			{"get shop/db", "version 2  2 min ago  from n1"},
-			{"get shop/db -rev 10m -o plain", "db2\n10m ago, the store was at revision 3.\n"},
-			{"get shop/db -rev 1m -o plain", "db9\n1m ago, the store was at revision 4.\n"},
+			{"get shop/db -rev 10m -o plain", "db2\n10 min ago, the store was at revision 3.\n"},
+			{"get shop/db -rev 1m -o plain", "db9\n1 min ago, the store was at revision 4.\n"},
 			{"get shop/db -all -rev " + clock, "db2"},
 			{"list shop/ -rev 10m", "shop/port"},
 			{"tree shop/ -rev 10m", "port"},

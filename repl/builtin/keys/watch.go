@@ -53,11 +53,11 @@ var watch = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			first, err := from.resolve(ctx, env)
+			first, err := from.announce(ctx, env)
 			if err != nil {
 				return nil, err
 			}
-			if from.time != "" { // the changes of that revision were made before the time
+			if from.time != nil { // the changes of that revision were made before the time
 				first++
 			}
 			options := append(chosen.options(), client.FromRevision(cmp.Or(first, now.Revision+1)), client.WatchAt(*at))

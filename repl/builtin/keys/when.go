@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strconv"
-	"strings"
+	"fmt"
 	"time"
 
 	"kv/client"
+	"kv/internal/moment"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -18,106 +18,70 @@ import (
 // when is a revision, or a time that stands for the revision which the store had then. The zero value is now.
 type when struct {
 	revision uint64
-	ago      time.Duration
-	at       time.Time
-	time     string // ago or at, in words for a sentence; "" for a revision
+	time     *moment.Time // nil for a revision
 }
 
-// isRelative reports whether a time is ago, and not at.
-func (w when) isRelative() bool { return w.at == time.Time{} }
-
 // timeForms is the part of a help text that says how a time is written.
-const timeForms = "A time can stand for REV: 10m for ten minutes ago, 10:30 for today, or 2027-01-05T10:30. " +
-	"It is local\ntime, unless it ends with a zone such as Z or +01:00."
+const timeForms = "A time can stand for REV: 10m or 1d before now, 10:30 for today, 2027-01-05T10:30, or @1799403177.\n" +
+	"It is local time, unless it ends with a zone such as Z or +01:00."
 
 // parseWhen reads a revision or a time.
 func parseWhen(text string) (when, error) {
 	if revision, err := command.Uint[uint64](text); err == nil {
 		return when{revision: revision}, nil
 	}
-	w, err := parseTime(text, time.Now())
-	if errors.Is(err, errNoTime) {
+	t, err := moment.Parse(text)
+	if errors.Is(err, moment.ErrNoTime) {
 		err = errors.New("neither a revision nor a time such as 10m, 10:30 or 2027-01-05T10:30")
 	}
-	return w, err
+	return when{time: &t}, err
 }
 
-var errNoTime = errors.New("not a time such as 10m, 10:30 or 2027-01-05T10:30")
-
-// parseTime reads a time. now has the date and the zone for a text that lacks them.
-func parseTime(text string, now time.Time) (when, error) {
-	if ago, err := command.Duration(text); err == nil {
-		return when{ago: ago, time: text + " ago"}, nil
-	}
-	for _, layout := range []string{"15:04", time.TimeOnly, time.DateOnly, "2006-01-02T15:04", "2006-01-02T15:04:05"} {
-		typed, zone := strings.Replace(text, " ", "T", 1), now.Location() // `history` shows a space
-		wall, err := time.Parse(layout, typed)
-		if err != nil {
-			wall, err = time.Parse(layout+"Z07:00", typed)
-			_, offset := wall.Zone()
-			zone = time.FixedZone("", offset)
-		}
-		if err != nil {
-			continue
-		}
-		year, month, day := wall.Date()
-		if !strings.HasPrefix(layout, "2006") {
-			year, month, day = now.In(zone).Date()
-		}
-		wall = time.Date(year, month, day, wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), time.UTC)
-		at, err := inZone(wall, zone)
-		return when{at: at, time: "At " + text}, err
-	}
-	return when{}, errNoTime
+// parseSince reads the time of `compare -since`.
+func parseSince(text string) (when, error) {
+	t, err := command.Nonzero(command.Since)(text)
+	return when{time: &t}, err
 }
 
-// inZone returns the moment at which the clocks of a zone show what wall shows in UTC. When summer time begins or ends,
-// they show some times never, and some twice.
-func inZone(wall time.Time, zone *time.Location) (time.Time, error) {
-	var found []time.Time
-	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
-		_, offset := wall.Add(near).In(zone).Zone()
-		at := wall.Add(-time.Duration(offset) * time.Second).In(zone)
-		if _, actual := at.Zone(); actual == offset {
-			found = append(found, at)
-		}
-	}
-	switch {
-	case len(found) == 0:
-		return time.Time{}, errors.New("the clocks have skipped that time, because summer time began")
-	case !found[0].Equal(found[len(found)-1]):
-		return time.Time{}, errors.New("the clocks have shown that time twice, because summer time ended; write " +
-			found[0].Format(time.RFC3339) + " or " + found[1].Format(time.RFC3339))
-	}
-	return found[0], nil
-}
-
-// resolve returns the revision. For a time, it asks the leader, and says which revision that is.
-func (w when) resolve(ctx context.Context, env *command.Env) (revision uint64, err error) {
-	switch {
-	case w.time == "":
-		return w.revision, nil
-	case w.isRelative():
-		revision, err = env.Client.RevisionAgo(ctx, w.ago)
-	default:
-		revision, err = env.Client.RevisionAt(ctx, w.at)
-	}
-	if err == nil {
-		env.Note("%s, the store was at revision %d.", w.time, revision)
+// resolve returns the revision. For a time, it asks the leader, and a note after the answer says how it was understood.
+func (w when) resolve(ctx context.Context, env *command.Env) (uint64, error) {
+	revision, meaning, err := w.lookUp(ctx, env)
+	if meaning != "" {
+		env.Note("%s", meaning)
 	}
 	return revision, err
 }
 
-// parseSince reads the time of `compare -since`, where a bare number is seconds.
-func parseSince(text string) (when, error) {
-	if _, err := strconv.ParseFloat(text, 64); err == nil {
-		text += "s"
+// announce is resolve for a command that changes keys, or that runs for long. It says at once how a time was understood,
+// so that a person reads this before the question, and before anything is changed.
+func (w when) announce(ctx context.Context, env *command.Env) (uint64, error) {
+	revision, meaning, err := w.lookUp(ctx, env)
+	if meaning != "" {
+		env.Warn(meaning)
 	}
-	w, err := parseTime(text, time.Now())
-	if err == nil && w.isRelative() && w.ago == 0 {
-		err = errors.New("must not be 0")
+	return revision, err
+}
+
+// lookUp returns the revision. For a time, it also returns a sentence such as "At 10:30 UTC, 5 h 10 min ago, the store
+// was at revision 3."
+func (w when) lookUp(ctx context.Context, env *command.Env) (revision uint64, meaning string, err error) {
+	if w.time == nil {
+		return w.revision, "", nil
 	}
-	return w, err
+	described := w.time.Describe(time.Now())
+	if w.time.IsRelative() {
+		revision, err = env.Client.RevisionAgo(ctx, w.time.Ago)
+	} else {
+		revision, err = env.Client.RevisionAt(ctx, w.time.At)
+		if errors.Is(err, client.ErrCompacted) || errors.Is(err, client.ErrInvalid) { // the zone may be the cause
+			env.Note("The time was read as %s.", described)
+		}
+		described = "At " + described
+	}
+	if err != nil {
+		return 0, "", err
+	}
+	return revision, fmt.Sprintf("%s, the store was at revision %d.", described, revision), nil
 }
 
 // revisionSince is resolve for `compare -since`, which only reads. So if the cluster has no record of the time, a
@@ -129,7 +93,7 @@ func revisionSince(ctx context.Context, env *command.Env, w when) (uint64, error
 		return revision, refusal
 	}
 	status, err := env.Client.Status(ctx, "")
-	at := cmp.Or(w.at, time.Now().Add(-w.ago))
+	at := cmp.Or(w.time.At, time.Now().Add(-w.time.Ago))
 	seen, ok := session.RevisionsOf(env).Before(status.ClusterID, at)
 	first, age := kverr.From(refusal).Revision, print.Duration(time.Since(seen.Time))
 	switch {

@@ -1,8 +1,8 @@
 package fsm
 
 import (
+	"iter"
 	"math"
-	"slices"
 	"time"
 
 	kvv1 "kv/proto/kv/v1"
@@ -26,7 +26,7 @@ func (s *state) keepTimed() {
 }
 
 const (
-	// drift is how far a write may be out of order before its time is in doubt.
+	// drift is how far apart two clocks are assumed to be at most, if their writes are out of order by less than that.
 	drift = time.Minute
 	// farOff is how far a write must be from the time in question, so that it casts no doubt on other writes.
 	farOff = 180 * 24 * time.Hour
@@ -47,15 +47,19 @@ func (s Span) IsClear() bool {
 
 // SpanOf returns the moments around a time that is not after now. It visits the whole history.
 //
-// If two writes are out of order, either clock may have been wrong, so neither write bounds the span. But if one of
-// them is in the future or far off, the other is trusted. For example, revisions 7 to 9 were written at 10:00, in the
-// year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
+// If two writes are out of order, either clock may have been wrong, so neither write bounds the span. There are two
+// exceptions:
+//
+//   - A small disorder casts doubt only on nearby times. For example, revisions 7 and 8 were written at 10:00:30 and at
+//     10:00:10. By the second clock, revision 7 may be from 9:59:30, and by the first, revision 8 may be from 10:01:10.
+//     So only the times between those two are unclear.
+//   - If one of the writes is in the future or far off, the other is trusted. For example, revisions 7 to 9 were written
+//     at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
 func (v *View) SpanOf(t, now int64) Span {
-	moments := v.moments()
 	span := Span{After: Moment{v.revision + 1, now}}
 	latest := int64(math.MinInt64) // of the earlier writes
-	for _, m := range moments {
-		if m.Time <= t && !isBefore(m.Time, latest, drift) {
+	for m := range v.moments(false) {
+		if m.Time <= t && isTrusted(latest, m.Time, isBefore(m.Time, t, drift)) {
 			span.Before = m
 		}
 		if m.Time <= now && !isBefore(t, m.Time, farOff) {
@@ -63,8 +67,8 @@ func (v *View) SpanOf(t, now int64) Span {
 		}
 	}
 	earliest := now // of the later writes
-	for _, m := range slices.Backward(moments) {
-		if m.Time > t && !isBefore(earliest, m.Time, drift) {
+	for m := range v.moments(true) {
+		if m.Time > t && isTrusted(m.Time, earliest, isBefore(t, m.Time, drift)) {
 			span.After = m
 		}
 		if !isBefore(m.Time, t, farOff) {
@@ -74,18 +78,33 @@ func (v *View) SpanOf(t, now int64) Span {
 	return span
 }
 
-// moments returns one moment for each revision that has a time and can be read, in their order.
-func (v *View) moments() []Moment {
-	if v.timed.Time == 0 {
-		return nil
-	}
-	moments := []Moment{v.timed}
-	for _, c := range from(v.changes, v.timed.Revision+1) {
-		if c.item.time != 0 && c.item.ModRevision != moments[len(moments)-1].Revision {
-			moments = append(moments, Moment{c.item.ModRevision, c.item.time})
+// isTrusted reports whether a write may bound a span. first and second are the times of that write and of another one,
+// in the order of their revisions. isDistant says that the time in question is more than drift away from the write.
+func isTrusted(first, second int64, isDistant bool) bool {
+	return first <= second || (isDistant && !isBefore(second, first, drift))
+}
+
+// moments yields the revisions that have a time and can be read, in their order or backward. A revision that has
+// changed several keys is repeated.
+func (v *View) moments(backward bool) iter.Seq[Moment] {
+	return func(yield func(Moment) bool) {
+		if v.timed.Time == 0 {
+			return
+		}
+		changes := from(v.changes, v.timed.Revision+1)
+		for i := range len(changes) + 1 {
+			if backward {
+				i = len(changes) - i
+			}
+			m := v.timed
+			if i > 0 {
+				m = Moment{changes[i-1].item.ModRevision, changes[i-1].item.time}
+			}
+			if m.Time != 0 && !yield(m) {
+				return
+			}
 		}
 	}
-	return moments
 }
 
 // isBefore reports whether a is before b by more than a margin. It does not overflow.

@@ -22,12 +22,17 @@ func minute(n int) int64 {
 // at applies commands in an entry that a leader has appended at a minute.
 func at(t testing.TB, m *Machine, n int, commands ...*kvv1.Command) {
 	t.Helper()
+	atTime(t, m, minute(n), commands...)
+}
+
+func atTime(t testing.TB, m *Machine, unixNanos int64, commands ...*kvv1.Command) {
+	t.Helper()
 	index, _ := m.Applied()
 	l := entry(index+1, nil)
 	for _, c := range commands {
 		l.Data = append(l.Data, must(c)...)
 	}
-	l.AppendedAt = time.Unix(0, minute(n))
+	l.AppendedAt = time.Unix(0, unixNanos)
 	for _, r := range m.Apply(l).([]Result) {
 		if r.Err != nil {
 			t.Fatal(r.Err)
@@ -147,6 +152,48 @@ func TestRevisionOfATime(t *testing.T) {
 				t.Errorf("%s: minute %d means %q, want %q", name, n, got, want)
 			}
 		}
+	}
+}
+
+// Two leaders write revisions 3 and 4. Whichever of their clocks is right, a time gets its true revision or none.
+func TestSmallDisorderOfClocks(t *testing.T) {
+	t.Parallel()
+	second := func(n int) int64 { return minute(10) + int64(n)*int64(time.Second) }
+	for _, c := range []struct{ firstAhead, secondAhead, gap int }{
+		{30, 0, 10}, {0, -30, 10}, {50, 0, 49}, {0, -50, 49}, {59, 0, 1}, {2, 0, 1}, {20, -20, 5},
+	} {
+		m := New(Options{})
+		at(t, m, 0, raiseTo(kvv1.Version5), putCommand("k", ""))
+		atTime(t, m, second(c.firstAhead), putCommand("k", ""))
+		atTime(t, m, second(c.gap+c.secondAhead), putCommand("k", ""))
+		v := m.View()
+		for n := -300; n <= 300; n++ {
+			want := uint64(2)
+			if n >= c.gap {
+				want = 4
+			} else if n >= 0 {
+				want = 3
+			}
+			span := v.SpanOf(second(n), second(600))
+			isNear := n >= c.firstAhead-60 && n <= c.gap+c.secondAhead+60
+			if (span.IsClear() && span.Before.Revision != want) || (!span.IsClear() && !isNear) {
+				t.Errorf("%+v: second %d has the span %v, want revision %d", c, n, span, want)
+				break
+			}
+		}
+		v.Release()
+	}
+}
+
+func TestTimeDoesNotCopyTheHistory(t *testing.T) {
+	m := atVersion(t, kvv1.Version5)
+	for n := range 1000 {
+		at(t, m, n, putCommand("k", ""))
+	}
+	v := m.View()
+	defer v.Release()
+	if n := testing.AllocsPerRun(10, func() { v.SpanOf(minute(500), minute(1000)) }); n > 0 {
+		t.Errorf("%v allocations", n)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"kv/cmd/kv/internal/startadvice"
 	"kv/internal/safefile"
+	"kv/internal/moment"
 	"kv/internal/words"
 	"kv/node"
 	"kv/repl/command"
@@ -125,7 +126,7 @@ func (s survivor) warningOfLoss(isSecured bool) string {
 func (s survivor) Text() string {
 	at := ""
 	if !s.LastTime.IsZero() {
-		at = ", written at " + s.LastTime.Format(time.DateTime)
+		at = ", written at " + moment.Format(s.LastTime)
 	}
 	lost := s.otherVoters()
 	text := fmt.Sprintf("%s has %s at revision %d of cluster %s.\nIts last log entry has term %d and index %d%s.\n",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"kv/internal/moment"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -44,10 +45,9 @@ func (s *KV) RevisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (*kvv1
 // errUnclear returns the error for a time that does not stand for one revision.
 func errUnclear(span fsm.Span) error {
 	if span.Before.Revision == 0 {
-		const roundUp = int64(time.Second - 1) // so that the named time is accepted
 		const text = "no revision is known for that time: the recorded history begins at %s, with revision %d"
 		first := span.After
-		return kverr.ErrCompacted.Withf(text, clockText(first.Time+roundUp), first.Revision).
+		return kverr.ErrCompacted.Withf(text, clockText(first.Time), first.Revision).
 			WithRevision(first.Revision)
 	}
 	a, b := span.Before.Revision, span.After.Revision-1
@@ -55,4 +55,4 @@ func errUnclear(span fsm.Span) error {
 		min(a, b), max(a, b)).WithAdvice("Give a revision. `history KEY` shows the revisions with their times.")
 }
 
-func clockText(unixNanos int64) string { return time.Unix(0, unixNanos).UTC().Format(time.RFC3339) }
+func clockText(unixNanos int64) string { return moment.Format(time.Unix(0, unixNanos).UTC()) }

@@ -66,7 +66,7 @@ func TestPageKeysAreLive(t *testing.T) {
 	w.succeeds(t, "put city Rome")
 	w.Click(button("nav", "Keys"))
 	w.Click(button("#found ul", "city"))
-	w.shows("#versions ul", `^now · revision 2 · 4 B · \d+:\d\d:\d\d.*Rome`)
+	w.shows("#versions ul", `^now · revision 2 · 4 B · [\d-]{10}T[\d:]{8}\.\d{3}.*Rome`)
 	w.succeeds(t, "put city Oslo; put url "+long+"1; expect get url == "+long+"1 @all within 30s")
 	w.shows("#versions ul", "^now · revision 3.*Oslo")
 	w.shows("#found ul", "^cityurl$")

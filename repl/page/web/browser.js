@@ -4,6 +4,7 @@ import { $, say, grouped } from './dom.js'
 import { h, render } from './render.js'
 import { browse } from './server.js'
 import { bytesOf, indented, textOf } from './text.js'
+import { exactTime } from './time.js'
 import { unreadable } from './values.js'
 
 /** @import { Content } from './render.js' */
@@ -197,8 +198,7 @@ function showPath(steps) {
  */
 function stampText({ modified_at: at, modified_by: by }) {
   if (!at) return 'time not recorded'
-  const time = new Date(at), isToday = time.toDateString() === new Date().toDateString()
-  return (isToday ? time.toLocaleTimeString() : time.toLocaleString()) + (by ? ` by ${by}` : '')
+  return exactTime(at) + (by ? ` by ${by}` : '')
 }
 
 /**

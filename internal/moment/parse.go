@@ -131,6 +131,9 @@ func ParseDuration(text string) (_ time.Duration, ok bool) {
 // `2027-01-05 10:30 UTC` without quotes. If the words begin with no time, it is the first word.
 func Join(words []string) (text string, taken int) {
 	const mostWords = 3 // a date, a clock and a zone
+	if !strings.ContainsAny(words[0], ":-") { // the usual revision or duration
+		return words[0], 1
+	}
 	anyZone := func() (*time.Location, error) { return time.Local, nil }
 	for n := min(len(words), mostWords); n > 1; n-- {
 		text = strings.Join(words[:n], " ")

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"kv/internal/moment"
 	"kv/internal/words"
 )
 
@@ -36,6 +37,7 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, pa
 	written := make(map[string]string)
 	call.Args, err = setFlags(f, words, c.Wraps(), written)
 	if err == nil {
+		call.Args = c.joinTime(call.Args)
 		err = translate(call)
 	}
 	if err == nil {
@@ -74,6 +76,20 @@ func givenFlags(f *flag.FlagSet, written map[string]string) map[string]string {
 		}
 	})
 	return given
+}
+
+// takesTime reports whether an argument or a flag's value with this name may be a time such as 2027-01-05 10:30. Such
+// a time needs no quotes, because its clock would otherwise pass for a key or a prefix.
+func takesTime(name string) bool { return name == "REV" || name == "TIME" }
+
+// joinTime returns the arguments with a time of several words as one.
+func (c *Command) joinTime(args []string) []string {
+	i := slices.IndexFunc(c.signature().Counted(), func(p Param) bool { return takesTime(p.Name) })
+	if i < 0 || i >= len(args) || c.Wraps() {
+		return args
+	}
+	text, n := moment.Join(args[i:])
+	return slices.Concat(args[:i], []string{text}, args[i+n:])
 }
 
 // checkCount returns an error if the command does not take so many arguments.
@@ -164,6 +180,11 @@ func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, e
 		return 0, Misuse("-%s needs a value: %s", name, kind)
 	default:
 		value, taken = words[1], 2
+	}
+	if takesTime(accepted(known)) {
+		var n int
+		value, n = moment.Join(append([]string{value}, words[taken:]...))
+		taken += n - 1
 	}
 	if written != nil {
 		if err := checkValue(known, value, written); err != nil {

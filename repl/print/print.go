@@ -90,6 +90,9 @@ type rawer interface{ Raw() Raw }
 // viewer is an answer that a person sees in another form than a script. The format Table shows its View.
 type viewer interface{ View() any }
 
+// Fitter is a View whose form depends on the width of the terminal; 0 sets no limit. The format Table shows its Fit.
+type Fitter interface{ Fit(width int) any }
+
 // Drawer is an answer that is a picture, at most width columns wide; 0 sets no limit.
 type Drawer interface{ Draw(width int) string }
 

@@ -21,6 +21,8 @@ func (p *Printer) table(v any, took time.Duration) error {
 	switch v := v.(type) {
 	case viewer:
 		return p.table(v.View(), took)
+	case Fitter:
+		return p.table(v.Fit(p.Width()), took)
 	case Drawer:
 		return p.verbatim(strings.TrimSuffix(v.Draw(p.Width()), "\n"))
 	case Texter:

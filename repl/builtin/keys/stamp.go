@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/internal/moment"
 	"kv/repl/print"
 )
 
@@ -18,7 +19,7 @@ const notRecorded = "not recorded"
 
 func stampOf(kv *client.KeyValue) stamp { return stamp{kv.ModifiedAt, kv.ModifiedBy} }
 
-// age returns the time for a person: as an age during the first hour, and then in local time.
+// age returns the time for a person: as an age during the first hour, and then as exact does.
 func (s stamp) age() string {
 	switch age := time.Since(s.At); {
 	case s.At.IsZero():
@@ -26,7 +27,7 @@ func (s stamp) age() string {
 	case age.Abs() < time.Second: // the leader's clock may be a little ahead
 		return "just now"
 	case age < 0 || age >= time.Hour:
-		return s.At.Local().Format(time.DateTime)
+		return s.exact()
 	case age < time.Minute:
 		return fmt.Sprintf("%d s ago", age/time.Second)
 	default:
@@ -34,13 +35,12 @@ func (s stamp) age() string {
 	}
 }
 
-// clock returns the time for a line that stays on the screen, where an age would soon be wrong.
-func (s stamp) clock() string {
-	date, clock := s.At.Local().Format(time.DateOnly), s.At.Local().Format(time.TimeOnly)
-	if date == time.Now().Format(time.DateOnly) {
-		return clock
+// exact returns the time in a form that leads to this version if it is typed in the place of a revision.
+func (s stamp) exact() string {
+	if s.At.IsZero() {
+		return notRecorded
 	}
-	return date + " " + clock
+	return moment.Format(s.At.Local())
 }
 
 // signed returns a time with the author, if there is one.

@@ -12,7 +12,7 @@ func TestAgeOfAVersion(t *testing.T) {
 	} {
 		s := stamp{At: time.Now().Add(-age)}
 		if want == "" {
-			want = s.At.Format(time.DateTime)
+			want = s.exact()
 		}
 		if got := s.age(); got != want {
 			t.Errorf("%v ago is %q, want %q", age, got, want)

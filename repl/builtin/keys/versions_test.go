@@ -15,19 +15,19 @@ func TestHistoryOnTerminal(t *testing.T) {
 	long := strings.Repeat("x", 40)
 	put := func(n string) string { return `put k '{"name":"` + long + `","n":` + n + `}';` }
 	must(t, s, put("1")+put("2")+put("2")+"delete k; put k short; put other 1")
-	want := `put     revision 6  version 1  TIME ago
+	want := `put     revision 6  version 1  MOMENT
  short
-delete  revision 5  TIME ago
-put     revision 4  version 3  TIME ago
+delete  revision 5  MOMENT
+put     revision 4  version 3  MOMENT
 @@ the same value @@
-put     revision 3  version 2  TIME ago
+put     revision 3  version 2  MOMENT
 @@ -1,4 +1,4 @@
  {
    "name": "` + long + `",
 -  "n": 1
 +  "n": 2
  }
-put     revision 2  version 1  TIME ago
+put     revision 2  version 1  MOMENT
  {
    "name": "` + long + `",
    "n": 1

@@ -59,6 +59,8 @@ var watch = &command.Command{
 			}
 			if from.time != nil { // the changes of that revision were made before the time
 				first++
+			} else if first > now.Revision+1 && !session.PrintsJSON(ctx) {
+				env.Warn(futureRevision(first, now.Revision))
 			}
 			options := append(chosen.options(), client.FromRevision(cmp.Or(first, now.Revision+1)), client.WatchAt(*at))
 			if *previous {
@@ -154,7 +156,7 @@ func (e event) Text() string {
 	}
 	text += "  " + print.Dim(fmt.Sprintf("revision %d", e.Revision))
 	if !e.At.IsZero() {
-		text += "  " + print.Dim(e.signed(e.clock()))
+		text += "  " + print.Dim(e.signed(e.exact()))
 	}
 	if e.Previous != nil {
 		text += "  " + print.Dim("was "+brief(syntax.Quote(string(e.Previous.Value)), longValue))

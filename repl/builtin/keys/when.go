@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"kv/client"
@@ -82,6 +83,15 @@ func (w when) lookUp(ctx context.Context, env *command.Env) (revision uint64, me
 		return 0, "", err
 	}
 	return revision, fmt.Sprintf("%s, the store was at revision %d.", described, revision), nil
+}
+
+// futureRevision tells a person that a watch begins at a revision which the store has not reached.
+func futureRevision(first, present uint64) string {
+	text := fmt.Sprintf("The store is at revision %d, so this watch shows nothing before revision %d.", present, first)
+	if first <= math.MaxInt64 && time.Since(time.Unix(int64(first), 0)).Abs() < 365*24*time.Hour {
+		text += fmt.Sprintf(" If that number is a Unix time, write @%d.", first)
+	}
+	return text
 }
 
 // revisionSince is resolve for `compare -since`, which only reads. So if the cluster has no record of the time, a

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kv/client/internal/leaserule"
+	"kv/client/internal/queuekey"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -56,11 +57,7 @@ func (c *Client) Revert(ctx context.Context, key string, revision uint64) (Rever
 }
 
 func isQueued(kv *KeyValue) bool {
-	if kv == nil {
-		return false
-	}
-	_, ok := kv.Queue()
-	return ok
+	return kv != nil && queuekey.Key{Name: kv.Key, Value: kv.Value, Lease: uint64(kv.Lease), HasTTL: kv.TTL != 0}.IsLock()
 }
 
 // versionAt reads a key as it was at a revision. If the revision is compacted, the store still has the state

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"kv/client/internal/queuekey"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -63,21 +62,6 @@ type KeyValue struct {
 	// Granted: the lease is from Grant. On etcd, each lease is. A version from before cluster version 6 has neither TTL
 	// nor Granted.
 	Granted bool
-}
-
-// Queue reports whether the key holds or waits for a lock or an election, of package concurrency or of etcd's clients.
-// It returns the name of that lock or election. The key must have been read with its value.
-func (kv KeyValue) Queue() (name string, ok bool) {
-	kind := queuekey.Unrecorded
-	switch {
-	case kv.Lease == 0:
-		return "", false
-	case kv.TTL != 0:
-		kind = queuekey.Ephemeral
-	case kv.Granted:
-		kind = queuekey.Granted
-	}
-	return queuekey.Parse(kv.Key, kv.Value, uint64(kv.Lease), kind)
 }
 
 // keyValueOf clips the value, because the values of a message share memory.

@@ -1,212 +1,167 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"iter"
+	"slices"
 	"sync"
 
 	"kv/client"
-	"kv/proto/kverr"
+	"kv/client/internal/leaserule"
 )
 
 const (
-	// mostOps and mostTxnBytes are what members allow in a transaction by default: so many conditions,
-	// so many operations, and 4 MiB, of which each change needs a few bytes for its encoding.
-	mostOps      = 128
-	mostTxnBytes = 4<<20 - 32*mostOps
-	// mostEtcdBytes is mostTxnBytes for etcd, which allows 1.5 MiB.
-	mostEtcdBytes = 3<<19 - 64*mostOps
-	// mostChanges bounds the changes in a transaction of a restore. Each is a condition and an operation.
-	mostChanges = 64
-	// mostBytes bounds the keys and values in one of several transactions. A larger change has one of
-	// its own.
-	mostBytes = 1 << 20
+	// batchChanges and batchBytes bound one of several transactions. A larger change has one of its own.
+	batchChanges = 1000
+	batchBytes   = 1 << 20
 	// inFlight is the number of concurrent transactions.
 	inFlight = 8
-	// mostNamed bounds Result.Named.
-	mostNamed = 5
 )
 
-// Result is the result of Apply, or its progress.
-type Result struct {
-	// Header is that of the newest transaction or, without any, that of the plan.
-	client.Header
-	// Put and Delete are the numbers of keys that are now as in the backup, even if another
-	// client changed them.
-	Put, Delete uint64
-	// Expired is the number of keys to put that have expired since the comparison.
-	Expired uint64
-	// Changed is the number of keys that another client has changed since the comparison. They were
-	// not changed. Named are the first of them.
-	Changed uint64
-	Named   []string
-	// Unknown is the number of keys in transactions with an unknown outcome. It is 0 without an
-	// error.
-	Unknown uint64
-	// NotAdvanced is why another cluster than that of the backup does not continue far above its
-	// revision, and so has revisions that clients of the old cluster may know; usually nil.
-	NotAdvanced error
-}
-
-// Done returns the number of keys that need no more work.
-func (r Result) Done() uint64 { return r.Put + r.Delete + r.Expired + r.Changed }
-
-func (r *Result) noteChanged(key string) {
-	r.Changed++
-	if len(r.Named) < mostNamed {
-		r.Named = append(r.Named, key)
-	}
-}
-
-// Apply executes the plan. It leaves out keys that have changed since the comparison; an atomic
-// import then fails with ErrConflict and changes nothing. A plan that is not Atomic is several
-// transactions, so that other clients may see some changes before the rest. Changes that free space
-// come first. progress is called from time to time; it may be nil.
+// Apply executes the plan. It never overwrites a key that has changed since the comparison; see AllOrNothing. If it has
+// left out such a key, or one that is Missing, it returns ErrIncomplete after it has done the rest. progress is called
+// from time to time; it may be nil.
+//
+// A plan that is not Atomic is several transactions, so other clients may see some changes before the rest. Its puts
+// come before its deletions, unless the quota needs the room.
 //
 // With the Store of a client, Apply changes nothing if the result would exceed the quota or another
 // limit, and it waits for a slow cluster as long as that has a leader. A cluster that never had a
 // key first moves far above the revision of the backup; see client.AdvanceRevision.
 //
-// It stops after the first error. The result then has the changes that were made, and a new plan
-// for the same backup has the rest.
+// It stops after any other error. The result then has the changes that were made, and a new plan
+// for the same source has the rest.
 func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Result, error) {
-	store, result := newPatient(st), Result{Header: p.Present}
-	if err := p.check(ctx, store); err != nil {
-		return result, err
+	a := &apply{plan: p, store: newPatient(st), progress: progress, most: batchChanges}
+	a.result = Result{Header: p.Present, Missing: p.Missing, MissingKeys: slices.Clone(p.MissingKeys)}
+	needsRoom, err := p.check(ctx, a.store)
+	if err == nil {
+		err = p.advance(ctx, a.store, &a.result)
 	}
-	if p.transfer != nil {
-		return p.applyTransfer(ctx, store, progress)
+	if err != nil {
+		return a.result, err
 	}
-	if err := p.advance(ctx, store, &result); err != nil {
-		return result, err
+	rest, isGuarded := p.spooled(), false
+	if p.atomic {
+		rest, isGuarded = a.sendWhole(ctx)
 	}
-	a := &apply{store: store, rules: restoreRules{allOrNothing: p.isImport && p.Atomic()}, progress: progress}
-	a.most, a.mostBytes = p.limits()
-	a.result = result
-	return a.run(ctx, p)
-}
-
-// rules are what differs between a restore or an import (restore.go) and a copy or a move (move.go).
-type rules interface {
-	// txnOf returns the transaction for a batch.
-	txnOf(batch []Difference) client.Txn
-	// settle reads the keys of a batch whose conditions were false, and decides what becomes of each change.
-	settle(ctx context.Context, store *patient, batch []Difference) (settled, error)
-}
-
-// settled sorts the changes of a batch by what is left to do.
-type settled struct {
-	header  client.Header
-	todo    []Difference // for the next transaction
-	done    []Difference // the cluster is as the plan wants it, perhaps by an earlier attempt
-	changed []Difference // given up, because another client has changed the key
-}
-
-// run executes the changes of a plan.
-func (a *apply) run(ctx context.Context, p *Plan) (Result, error) {
-	a.slots = make(chan struct{}, inFlight)
-	a.add(ctx, p.spool, 0)
-	if !p.Atomic() { // the other changes may need the space
-		a.send(ctx)
-		a.running.Wait()
+	if rest != nil {
+		a.sendParts(ctx, rest, needsRoom)
 	}
-	a.add(ctx, p.spool, grows)
-	a.send(ctx)
-	a.running.Wait()
-	return a.result, a.err
+	if a.err == nil && p.move != nil && p.move.Prefix && !isGuarded {
+		a.err = p.move.countLeft(ctx, a.store, &a.result)
+	}
+	return a.result, cmp.Or(a.err, a.result.incomplete())
 }
 
 // apply is a plan that is being executed.
 type apply struct {
-	store       *patient
-	rules       rules
-	indivisible bool // a batch that is too large for the cluster fails, instead of being split
-	mostBytes   int  // in a transaction
-	progress    func(Result)
-	slots       chan struct{} // has an element for each running transaction
-	running     sync.WaitGroup
-
-	// The next transaction and its bytes; only the goroutine of Apply uses them.
-	batch []Difference
-	size  int
+	plan     *Plan
+	store    *patient
+	progress func(Result)
 
 	mu     sync.Mutex // guards what follows, and progress
-	most   int        // changes in a transaction
+	most   int        // changes in one of several transactions
 	result Result
 	err    error // see fail
 }
 
-// add sends the changes that grow, or those that do not, except for the last batch.
-func (a *apply) add(ctx context.Context, changes *spool, growing byte) {
-	for e, err := range changes.all() {
+// sendWhole executes the plan as one transaction. If that turns out to be impossible, it returns the changes that are
+// still to do. isGuarded reports whether the transaction made sure that nobody had created a key in the plan's range.
+func (a *apply) sendWhole(ctx context.Context) (rest iter.Seq2[spooled, error], isGuarded bool) {
+	p := a.plan
+	b := &batch{allOrNothing: p.AllOrNothing}
+	for c, err := range p.spooled() {
+		if err != nil {
+			a.fail(nil, err)
+			return nil, false
+		}
+		if p.AllOrNothing || p.needsWrite(c.change) {
+			b.changes = append(b.changes, c)
+		}
+	}
+	if p.AllOrNothing && (p.prunes || (p.move != nil && p.move.Prefix)) {
+		b.newest = p.Present.Revision
+	}
+	if a.execute(ctx, b) {
+		return nil, b.newest != 0
+	}
+	p.atomic = false
+	return func(yield func(spooled, error) bool) {
+		for _, c := range b.changes {
+			if !yield(c, nil) {
+				return
+			}
+		}
+	}, false
+}
+
+// sendParts executes changes in several transactions, and in two phases. Readers should not find a folder empty, so
+// deletions wait for the second phase. But if the quota needs the room, the changes that take room wait instead.
+func (a *apply) sendParts(ctx context.Context, changes iter.Seq2[spooled, error], needsRoom bool) {
+	if before := a.plan.BeforeSplit; before != nil {
+		if err := before(); err != nil {
+			a.err = err
+			return
+		}
+	}
+	waits := func(c spooled) bool { return c.Kind != Put }
+	if needsRoom {
+		waits = func(c spooled) bool { return c.grows }
+	}
+	a.sendPhase(ctx, changes, func(c spooled) bool { return !waits(c) })
+	a.sendPhase(ctx, changes, waits)
+}
+
+// sendPhase executes some of the changes in concurrent transactions, and waits for them.
+func (a *apply) sendPhase(ctx context.Context, changes iter.Seq2[spooled, error], isDue func(spooled) bool) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, inFlight)
+	var next []spooled
+	size := 0
+	send := func() {
+		part := next
+		next, size = nil, 0
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			a.sendPart(ctx, part)
+		})
+	}
+	for c, err := range changes {
 		if err != nil {
 			a.fail(nil, err)
 		}
 		if a.failed() {
 			return
 		}
-		if e.tag&grows != growing {
+		if !a.plan.needsWrite(c.change) || !isDue(c) {
 			continue
 		}
-		d := e.difference()
-		if len(a.batch) >= a.limit() || a.size+d.size() > a.mostBytes {
-			a.send(ctx)
+		bytes := a.plan.bytesOf(c.change)
+		if len(next) >= a.limit() || (len(next) > 0 && size+bytes > batchBytes) {
+			send()
 		}
-		a.batch = append(a.batch, d)
-		a.size += d.size()
+		next, size = append(next, c), size+bytes
+	}
+	if len(next) > 0 {
+		send()
 	}
 }
 
-// send begins to execute the batch, if there is one.
-func (a *apply) send(ctx context.Context) {
-	batch := a.batch
-	if a.batch, a.size = nil, 0; len(batch) == 0 {
+// sendPart executes changes as one transaction or, if that is impossible, their halves in their order.
+func (a *apply) sendPart(ctx context.Context, changes []spooled) {
+	b := &batch{changes: changes}
+	if a.execute(ctx, b) {
 		return
 	}
-	a.slots <- struct{}{}
-	a.running.Go(func() {
-		defer func() { <-a.slots }()
-		a.execute(ctx, batch)
-	})
+	half := len(b.changes) / 2
+	a.shrink(half)
+	a.sendPart(ctx, b.changes[:half:half])
+	a.sendPart(ctx, b.changes[half:])
 }
-
-// execute executes a batch as one transaction, without the keys that have changed since the
-// comparison. If that is too large for the cluster, it executes the halves in their order.
-func (a *apply) execute(ctx context.Context, batch []Difference) {
-	for len(batch) > 0 && !a.failed() {
-		r, unsure, err := a.store.txnOf(ctx, func() client.Txn { return a.rules.txnOf(batch) })
-		switch {
-		case isOneOf(err, tooLarge) && len(batch) > 1 && !a.indivisible && !unsure:
-			a.shrink(len(batch) / 2)
-			a.execute(ctx, batch[:len(batch)/2])
-			a.execute(ctx, batch[len(batch)/2:])
-			return
-		case err == nil && r.Succeeded:
-			a.record(r.Header, batch, nil)
-			return
-		case err == nil:
-			batch, err = a.settle(ctx, batch)
-		}
-		if err != nil && unsure {
-			err = kverr.From(err).WithOutcome(client.Unknown)
-		}
-		if err != nil {
-			a.fail(batch, err)
-		}
-	}
-}
-
-// settle returns the changes that are still to do after the conditions of a batch were false.
-func (a *apply) settle(ctx context.Context, batch []Difference) ([]Difference, error) {
-	s, err := a.rules.settle(ctx, a.store, batch)
-	if err != nil {
-		return batch, err
-	}
-	a.record(s.header, s.done, s.changed)
-	return s.todo, nil
-}
-
-// size returns the bytes of a difference in a transaction, which has the key twice.
-func (d Difference) size() int { return 2*len(d.Key) + len(d.Value) }
 
 // limit returns how many changes a transaction may have.
 func (a *apply) limit() int {
@@ -227,42 +182,47 @@ func (a *apply) failed() bool {
 	return a.err != nil
 }
 
-// fail notes the error of a batch. It keeps the first error, but prefers one with an unknown
+// fail notes the error of a transaction with some changes. It keeps the first error, but prefers one with an unknown
 // outcome.
-func (a *apply) fail(batch []Difference, err error) {
+func (a *apply) fail(changes []spooled, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	unknown := client.OutcomeOf(err) == client.Unknown
-	if a.err == nil || unknown && client.OutcomeOf(a.err) != client.Unknown {
+	if a.err == nil || (unknown && client.OutcomeOf(a.err) != client.Unknown) {
 		a.err = err
 	}
 	if unknown {
-		a.result.Unknown += uint64(len(batch))
+		a.result.Unknown += uint64(a.plan.countWrites(changes))
 	}
 }
 
-// record counts keys that are as in the plan and keys that another client has changed, and reports
-// the progress.
-func (a *apply) record(h client.Header, done, changed []Difference) {
+// record counts what has become of some keys, and reports the progress.
+func (a *apply) record(s settled) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, d := range done {
-		switch {
-		case d.Kind == Delete:
-			a.result.Delete++
-		case hasExpired(d.Expires):
-			a.result.Expired++
-		default:
-			a.result.Put++
+	r := &a.result
+	for _, c := range s.done {
+		switch isExpired := c.source.stateNow() == leaserule.Expired; {
+		case c.Kind == Put:
+			r.Put++
+		case a.plan.needsWrite(c.change):
+			r.Delete++
+		case c.Kind == Missing:
+			r.Missing, r.MissingKeys = r.Missing+1, appendNamed(r.MissingKeys, c.Key)
+		case isExpired && c.Kind != Same:
+			r.Expired++
 		}
 	}
-	for _, d := range changed {
-		a.result.noteChanged(d.Key)
+	for _, key := range s.changed {
+		r.noteChanged(key)
 	}
-	if h.Revision >= a.result.Revision {
-		a.result.Header = h
+	if s.wasWritten && a.plan.atomic {
+		r.Transaction = s.header.Revision
+	}
+	if s.header.Revision >= r.Revision {
+		r.Header = s.header
 	}
 	if a.progress != nil {
-		a.progress(a.result)
+		a.progress(*r)
 	}
 }

@@ -110,11 +110,11 @@ func TestSmallRestoreIsOneRevision(t *testing.T) {
 	if r := restored(t, m, file); m.txns != 1 || r.Revision != 3 || m.revision() != 3 {
 		t.Errorf("%d transactions, %+v", m.txns, r)
 	}
-	m.set("large", strings.Repeat("x", 900<<10), 0)
-	m.set("larger", strings.Repeat("x", 900<<10), 0)
+	m.set("large", strings.Repeat("x", 2100<<10), 0)
+	m.set("larger", strings.Repeat("x", 2100<<10), 0)
 	large := newMemory()
 	if restored(t, large, written(t, m, client.Range{})); large.txns != 3 {
-		t.Errorf("%d transactions of 1.8 MiB", large.txns)
+		t.Errorf("%d transactions of 4.1 MiB", large.txns)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestRestoreKeepsConcurrentWrites(t *testing.T) {
 	m.set("k072", "backup", 0) // same value as in the backup
 	m.set("new", "other", 0)
 	r, err := p.Apply(t.Context(), m, nil)
-	if err != nil || r.Put != 197 || r.Delete != 0 || r.Changed != 4 || r.Unknown != 0 {
+	if !errors.Is(err, backup.ErrIncomplete) || r.Put != 197 || r.Delete != 0 || r.Changed != 4 || r.Unknown != 0 {
 		t.Errorf("%+v, %v", r, err)
 	}
 	slices.Sort(r.Named)
@@ -169,6 +169,17 @@ func TestRestoreKeepsConcurrentWrites(t *testing.T) {
 	}
 }
 
+// many returns a store with so many keys, all of one revision.
+func many(keys int) *memory {
+	var t client.Txn
+	for i := range keys {
+		t.Then = append(t.Then, client.OpPut(fmt.Sprintf("k%05d", i), []byte("v")))
+	}
+	m := newMemory()
+	must(m.Txn(context.Background(), t))
+	return m
+}
+
 // An interrupted restore reports its progress, and another one completes it.
 func TestInterruptedRestore(t *testing.T) {
 	t.Parallel()
@@ -176,10 +187,7 @@ func TestInterruptedRestore(t *testing.T) {
 		err     error
 		unknown bool
 	}{{kverr.ErrNoQuorum, false}, {kverr.ErrTimeout, true}, {context.Canceled, true}} {
-		m := newMemory()
-		for i := range 1000 {
-			m.set(fmt.Sprintf("k%03d", i), "v", 0)
-		}
+		m := many(20_000)
 		want, file := m.values(), written(t, m, client.Range{})
 		m = newMemory()
 		m.before = func(n int) error {
@@ -189,11 +197,12 @@ func TestInterruptedRestore(t *testing.T) {
 			return nil
 		}
 		r, err := restore(t, m, file)
-		if !errors.Is(err, c.err) || r.Done() == 0 || r.Done() >= 1000 || (r.Unknown == 64) != c.unknown || int(r.Put) != len(m.values()) {
+		isPartly := r.Done() > 0 && r.Done() < 20_000 && int(r.Put) == len(m.values())
+		if !errors.Is(err, c.err) || !isPartly || (r.Unknown == 1000) != c.unknown {
 			t.Errorf("%+v, %v", r, err)
 		}
 		m.before = nil
-		if again := restored(t, m, file); again.Put+r.Put != 1000 || !maps.Equal(m.values(), want) {
+		if again := restored(t, m, file); again.Put+r.Put != 20_000 || !maps.Equal(m.values(), want) {
 			t.Errorf("%+v after %+v", again, r)
 		}
 	}
@@ -205,8 +214,8 @@ func TestUnknownOutcomeWins(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemory()
-		for i := range 3 * 64 {
-			m.set(fmt.Sprintf("k%03d", i), "v", 0)
+		for i := range 3 { // each has a transaction of its own
+			m.set(fmt.Sprint("k", i), strings.Repeat("v", 1500<<10), 0)
 		}
 		file := written(t, m, client.Range{})
 		m = newMemory()
@@ -218,7 +227,7 @@ func TestUnknownOutcomeWins(t *testing.T) {
 			return kverr.ErrTimeout
 		}
 		r, err := restore(t, m, file)
-		if r.Unknown != 2*64 || client.OutcomeOf(err) != client.Unknown || !errors.Is(err, client.ErrTimeout) {
+		if r.Unknown != 2 || client.OutcomeOf(err) != client.Unknown || !errors.Is(err, client.ErrTimeout) {
 			t.Errorf("%+v, %v", r, err)
 		}
 	})
@@ -236,15 +245,11 @@ func TestLargeChangeIsOneRevision(t *testing.T) {
 
 func TestRestoreCanceledBetweenTransactions(t *testing.T) {
 	t.Parallel()
-	m := newMemory()
-	for i := range 1000 {
-		m.set(fmt.Sprintf("k%03d", i), "v", 0)
-	}
-	p := plan(t, newMemory(), written(t, m, client.Range{}))
+	p := plan(t, newMemory(), written(t, many(20_000), client.Range{}))
 	ctx, cancel := context.WithCancel(t.Context())
 	empty := newMemory()
 	r, err := p.Apply(ctx, empty, func(backup.Result) { cancel() })
-	if !errors.Is(err, client.ErrCanceled) || client.OutcomeOf(err) != client.NotDone || r.Unknown != 0 || int(r.Put) != len(empty.values()) || r.Put == 1000 {
+	if !errors.Is(err, client.ErrCanceled) || client.OutcomeOf(err) != client.NotDone || r.Unknown != 0 || int(r.Put) != len(empty.values()) || r.Put == 20_000 {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
@@ -296,7 +301,7 @@ func TestKeyWithALeaseDoesNotCountAsRestored(t *testing.T) {
 	m.remove("k")
 	p := plan(t, m, file)
 	m.set("k", "backup", 3)
-	if r, err := p.Apply(t.Context(), m, nil); err != nil || r.Put != 0 || r.Changed != 1 {
+	if r, err := p.Apply(t.Context(), m, nil); !errors.Is(err, backup.ErrIncomplete) || r.Put != 0 || r.Changed != 1 {
 		t.Errorf("the key must be reported as changed by another client: %+v, %v", r, err)
 	}
 }

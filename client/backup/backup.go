@@ -4,12 +4,13 @@
 // checksum. To restore it, NewPlan compares it with the keys of a cluster, and Plan.Apply writes
 // the differences. It never overwrites a change that another client has made since the comparison.
 //
-// A key with a lease is saved with its time of expiry, and restored for the time that is left. The keys of locks and
-// elections are never restored.
+// A key with a lease is saved with its time of expiry. It is restored with that lease if the lease still lives, and
+// otherwise for the time that is left. The keys of locks and elections are never restored.
 //
 // A full backup also has the leases, the users and the limits; `kv init -from` makes a new cluster of it.
 //
-// NewCopy and NewImportPlan do the same for files of other formats, whose parsers are the caller's.
+// NewCopy and NewImportPlan do the same for files of other formats, whose parsers are the caller's. NewRevertPlan and
+// NewTransferPlan take their keys from the cluster itself. All plans follow the same rules, which DESIGN.md states.
 package backup
 
 import (
@@ -30,7 +31,7 @@ type Head struct {
 	Cluster, ClusterID string
 	// Revision is that of all keys.
 	Revision uint64
-	// Time is the time of the backup, by the clock of the process that wrote it.
+	// Time is the time of the backup, by the clock of the cluster. On etcd, it is by that of the process that wrote it.
 	Time time.Time
 	// Keys is the range of the backup; the zero Range is all keys.
 	Keys client.Range
@@ -49,8 +50,8 @@ type Summary struct {
 	// Leased is the number of keys that had a lease, and Locks how many of them belonged to locks and elections.
 	Leased, Locks uint64
 	// LeftOut is how many of the keys with a lease are not in it. A full backup has all. Any other lacks the keys of
-	// locks, and those whose expiry was not known, as when their lease ended after Options.Revision. A Copy and a
-	// backup by a release before 0.11.0 lack them all.
+	// locks, and those whose expiry was not known, as when their lease ended after Options.Revision. A backup by a
+	// release before 0.11.0 lacks them all, and so does a Copy, apart from those that Options.Expiring includes.
 	LeftOut uint64
 	// Users and Leases are their numbers in a full backup.
 	Users, Leases uint64
@@ -64,8 +65,10 @@ type Options struct {
 	// Full makes a full backup, which needs an admin and the Store of a client. It excludes Keys, Revision
 	// and Stale. Call client.RecordBackup once the file is safe.
 	Full bool
-	// Time is the time in the backup; the zero Time is now.
+	// Time is the time in the backup; the zero Time is now, by the clock of the cluster.
 	Time time.Time
+	// Expiring says what NewCopy does with keys that were put with a TTL.
+	Expiring Expiring
 	// Progress is called from time to time with the number of keys so far; may be nil.
 	Progress func(keys uint64)
 }
@@ -78,11 +81,19 @@ const progressEvery = 1000
 func Write(ctx context.Context, st Store, w io.Writer, o Options) (Summary, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if o.Time.IsZero() {
+		o.Time = time.Now().Add(clockOffset(ctx, st, o.At))
+	}
 	leases := newExpiries(ctx, st, o)
-	s, state, keys, err := save(ctx, st, o, leases)
+	s, state, found, err := save(ctx, st, o, leases)
 	if err != nil {
 		return Summary{}, err
 	}
+	keys := withoutExpiry(found) // a full backup has the expiry in the line of the lease
+	if !o.Full {
+		keys = leases.add(ctx, found)
+	}
+	keys = s.counting(keys, func(k Key) bool { return o.Full || !k.Expires.IsZero() }, o.Progress)
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	out := newWriter(buffered)
 	out.beforeKeys(s.Head, state, leases.known)
@@ -104,11 +115,10 @@ func Write(ctx context.Context, st Store, w io.Writer, o Options) (Summary, erro
 	return *s, nil
 }
 
-// save returns the keys to save and, for a full backup, the rest of the state. The summary counts the keys while they
-// are iterated. If leases is nil, keys with a lease are left out.
+// save returns the keys to save and, for a full backup, the rest of the state. The summary has not counted the keys.
 func save(
 	ctx context.Context, st Store, o Options, leases *expiries,
-) (_ *Summary, state *kvv1.BackupPart, _ iter.Seq2[Key, error], _ error) {
+) (_ *Summary, state *kvv1.BackupPart, _ iter.Seq2[client.KeyValue, error], _ error) {
 	m, err := st.Members(ctx)
 	if err != nil {
 		return nil, nil, nil, err
@@ -126,22 +136,18 @@ func save(
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	if o.Time.IsZero() {
-		o.Time = time.Now()
-	}
 	s := &Summary{Head: Head{Cluster: m.ClusterName, ClusterID: h.ClusterID, Revision: h.Revision, Time: o.Time.UTC().Truncate(time.Millisecond), Keys: o.Keys}}
 	if o.Stale {
 		s.StaleAt = h.Member
 	}
 	s.Full, s.Users, s.Leases = o.Full, uint64(len(state.GetUsers())), uint64(len(state.GetLeases()))
-	if o.Full || leases == nil { // a full backup has the expiry in the line of the lease
-		return s, state, s.counting(withoutExpiry(keys), o.Progress), nil
-	}
-	return s, state, s.counting(leases.add(ctx, keys), o.Progress), nil
+	return s, state, keys, nil
 }
 
-// counting yields the keys that belong in the backup, and counts them.
-func (s *Summary) counting(keys iter.Seq2[Key, error], progress func(keys uint64)) iter.Seq2[Key, error] {
+// counting yields the keys without a lease, and those with a lease that keeps accepts. It counts them.
+func (s *Summary) counting(
+	keys iter.Seq2[Key, error], keeps func(Key) bool, progress func(keys uint64),
+) iter.Seq2[Key, error] {
 	return func(yield func(Key, error) bool) {
 		for k, err := range keys {
 			if k.Lease != 0 {
@@ -150,7 +156,7 @@ func (s *Summary) counting(keys iter.Seq2[Key, error], progress func(keys uint64
 			if isLock(k.KeyValue) {
 				s.Locks++
 			}
-			if k.Lease != 0 && k.Expires.IsZero() && !s.Full {
+			if k.Lease != 0 && !keeps(k) {
 				s.LeftOut++
 				continue
 			}

@@ -3,6 +3,7 @@ package backup_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -111,7 +112,7 @@ func TestRestoreDuringWritesAndLeaderLoss(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		nodes, c := cluster(t)
-		const keys = 4000
+		const keys = 12_000 // several transactions
 		fill(t, c, "k/", keys, "backup")
 		file := written(t, backup.Of(c), client.Prefix("k/"))
 		fill(t, c, "k/", keys, "later")
@@ -133,7 +134,7 @@ func TestRestoreDuringWritesAndLeaderLoss(t *testing.T) {
 		})
 		stop()
 		written := others()
-		if err != nil || r.Done() != keys || r.Unknown != 0 || !killed.Load() {
+		if !errors.Is(err, backup.ErrIncomplete) || r.Done() != keys || r.Unknown != 0 || !killed.Load() {
 			t.Errorf("%+v, %v, leader killed: %t", r, err, killed.Load())
 		}
 		t.Logf("%d keys were written by others, %d of them before their turn: %v", len(written), r.Changed, r.Named)

@@ -2,29 +2,33 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"iter"
 	"time"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
+	"kv/client/internal/queuekey"
+	"kv/internal/pairs"
 )
 
-// Kind is what a restore does with a key.
+// Kind is what a plan does with a key.
 type Kind uint8
 
 // The kinds.
 const (
-	// Same: the backup and the store have the same value.
+	// Same: the store has the key as the source wants it.
 	Same Kind = iota
-	// Put: the store does not have the key, or has another value, or only one of the two has a lease.
+	// Put: the store does not have the key, or has another value or expiry.
 	Put
-	// Delete: the backup does not have the key, or the key has expired since.
+	// Delete: the source does not have the key, or the key has expired since.
 	Delete
-	// Leased: the key in the store is not changed, because it belongs to a lock or an election, or because it has a
-	// lease and would be deleted.
+	// Leased: the key in the store is spared, because it belongs to a lock or an election, or because it has a lease and
+	// would be deleted.
 	Leased
-	// Expired: the key has expired since the backup, and the store does not have it.
+	// Expired: the key of the source has expired, and the store does not have it.
 	Expired
+	// Missing: the key cannot get its value, because its lease is gone and its expiry is not known.
+	Missing
 )
 
 // Difference is the comparison of one key.
@@ -35,117 +39,182 @@ type Difference struct {
 	Value []byte
 	// ModRevision is that of the key in the store; 0 if the store does not have it.
 	ModRevision uint64
+	// Prev and PrevLease are the value and the lease that the key has in the store.
+	Prev      []byte
+	PrevLease client.LeaseID
 
-	// KeepsLease: the key has a lease in both the backup and the store, and keeps that of the store.
+	// Lease is the lease that the key gets, if that exists already. KeepsLease: it is PrevLease.
+	Lease      client.LeaseID
 	KeepsLease bool
-	// Expires is when the key expires according to the backup. It is zero if the key has no lease there, or has the
-	// same lease as in the store.
+	// Expires is when the key expires, if it gets a lease of its own.
 	Expires time.Time
-
-	hasLease bool   // in the store
-	origin   origin // in a transfer; in a revert, it has the lease that the key returns to
-	rereads  int    // of the origin
 }
 
 // Compare compares two sequences that are sorted by key. It holds one key of each, and ignores the leases of the first.
 // An error of either comes last.
 func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
-		unleased := func(yield func(client.KeyValue, error) bool) {
-			for kv, err := range backup {
-				if kv.Lease = 0; !yield(kv, err) {
-					return
-				}
+		p := &Plan{prunes: true}
+		for each, err := range pairUp(sourcesOf(backup), store) {
+			if each.lease != 0 {
+				each.state, each.lease = leaserule.Plain, 0
 			}
-		}
-		for c, err := range compare(withoutExpiry(unleased), store, changeOf) {
-			if !yield(c.Difference, err) {
+			if !yield(p.changeOf(each).Difference, err) {
 				return
 			}
 		}
 	}
 }
 
-// change is a Difference with its effect on the size of the store.
+// source is a key as a plan wants it. It is all that differs between a restore, a revert, an import and a transfer.
+type source struct {
+	key   string
+	value []byte
+	state leaserule.Source
+	// lease is the lease that the key has in the source, if that is a lease of this cluster.
+	lease client.LeaseID
+	// expires is the expiry for the state HasTimeLeft, by the clock of this process.
+	expires time.Time
+	// ifEnded takes the place of the state LeaseLives if the lease turns out to have ended.
+	ifEnded leaserule.Source
+	// origin is the revision of the key that a move deletes.
+	origin uint64
+}
+
+// stateNow returns the state, which changes when the expiry comes.
+func (s source) stateNow() leaserule.Source {
+	if s.state == leaserule.HasTimeLeft {
+		return leaserule.Until(s.expires)
+	}
+	return s.state
+}
+
+// sourcesOf yields keys that are wanted as they are, with their leases.
+func sourcesOf(keys iter.Seq2[client.KeyValue, error]) iter.Seq2[source, error] {
+	return func(yield func(source, error) bool) {
+		for kv, err := range keys {
+			s := source{key: kv.Key, value: kv.Value, state: leaserule.Plain}
+			if kv.Lease != 0 {
+				s.state, s.lease, s.ifEnded = leaserule.LeaseLives, kv.Lease, leaserule.Expired
+			}
+			if !yield(s, err) {
+				return
+			}
+		}
+	}
+}
+
+// pair is a key of the source, which may be Lacking, with that of the store, which may be nil.
+type pair struct {
+	source
+	found *client.KeyValue
+}
+
+// pairUp pairs the keys of two sorted sequences.
+func pairUp(sources iter.Seq2[source, error], store iter.Seq2[client.KeyValue, error]) iter.Seq2[pair, error] {
+	sourceKey, storeKey := func(s source) string { return s.key }, func(kv client.KeyValue) string { return kv.Key }
+	return func(yield func(pair, error) bool) {
+		for both, err := range pairs.ByKey(sources, store, sourceKey, storeKey) {
+			next := pair{found: both.Right}
+			if both.Left != nil {
+				next.source = *both.Left
+			} else if both.Right != nil {
+				next.key = both.Right.Key
+			}
+			if !yield(next, err) {
+				return
+			}
+		}
+	}
+}
+
+// target returns the state of the key in the store.
+func (p pair) target() leaserule.Target {
+	switch {
+	case p.found == nil:
+		return leaserule.Absent
+	case isLock(*p.found):
+		return leaserule.TargetLock
+	}
+	return leaserule.TargetOf(uint64(p.found.Lease), uint64(p.lease), p.found.TTL != 0)
+}
+
+// isLock reports whether a key holds or waits for a lock or an election. A copy of such a key would block the next
+// holder, and a change of it would take the lock from the present holder.
+func isLock(kv client.KeyValue) bool {
+	return queuekey.Key{Name: kv.Key, Value: kv.Value, Lease: uint64(kv.Lease), HasTTL: kv.TTL != 0}.IsLock()
+}
+
+// change is a Difference with what it follows from, so that it can be decided again when a lease or an expiry ends.
 type change struct {
 	Difference
-	wanted  bool  // the key is in the backup
-	expired bool  // since the backup
-	growth  int64 // in bytes, as the quota counts them; negative if the store shrinks
+	source source
+	target leaserule.Target
 }
 
-// keyOverhead is what a key counts towards the quota beside its bytes; see client.Status.LiveBytes.
-const keyOverhead = 200
-
-func quotaBytes(kv client.KeyValue) int64 { return int64(len(kv.Key) + len(kv.Value) + keyOverhead) }
-
-// compare pairs the keys of two sorted sequences, and yields what changeOf makes of each pair.
-func compare(
-	backup iter.Seq2[Key, error], store iter.Seq2[client.KeyValue, error], changeOf func(*Key, *client.KeyValue) change,
-) iter.Seq2[change, error] {
-	return func(yield func(change, error) bool) {
-		nextWanted, stop := iter.Pull2(backup)
-		defer stop()
-		nextFound, stop2 := iter.Pull2(store)
-		defer stop2()
-		wanted, werr, more := nextWanted()
-		found, ferr, more2 := nextFound()
-		for more || more2 {
-			if err := cmp.Or(werr, ferr); err != nil {
-				yield(change{}, err)
-				return
-			}
-			useWanted := more && (!more2 || wanted.Key <= found.Key)
-			useFound := more2 && (!more || found.Key <= wanted.Key)
-			var c change
-			switch {
-			case !useFound:
-				c = changeOf(&wanted, nil)
-			case !useWanted:
-				c = changeOf(nil, &found)
-			default:
-				c = changeOf(&wanted, &found)
-			}
-			if !yield(c, nil) {
-				return
-			}
-			if useWanted {
-				wanted, werr, more = nextWanted()
-			}
-			if useFound {
-				found, ferr, more2 = nextFound()
-			}
-		}
+// changeOf decides what the plan does with a key.
+func (p *Plan) changeOf(each pair) change {
+	c := change{Difference: Difference{Key: each.key}, source: each.source, target: each.target()}
+	if each.found != nil {
+		c.ModRevision, c.Prev, c.PrevLease = each.found.ModRevision, each.found.Value, each.found.Lease
 	}
-}
-
-// changeOf compares a key of the backup with that of the store. One of the two may be nil.
-func changeOf(wanted *Key, found *client.KeyValue) (c change) {
-	if found != nil {
-		c.Key, c.ModRevision, c.hasLease = found.Key, found.ModRevision, found.Lease != 0
-		c.growth = -quotaBytes(*found)
-	}
-	leased := false // in the backup
-	if wanted != nil {
-		c.Key, c.wanted = wanted.Key, true
-		leased = wanted.Lease != 0 || !wanted.Expires.IsZero()
-		if !c.hasLease || found.Lease != wanted.Lease { // otherwise the lease has been renewed, and the key lives on
-			c.Expires = wanted.Expires
-		}
-		c.expired = hasExpired(c.Expires)
-	}
-	switch gone := wanted == nil || c.expired; {
-	case c.hasLease && (gone || isLock(*found)):
-		c.Kind = Leased
-	case gone && found == nil:
-		c.Kind = Expired
-	case gone:
-		c.Kind, c.Expires = Delete, time.Time{}
-	case found != nil && bytes.Equal(wanted.Value, found.Value) && leased == c.hasLease:
-		c.Kind = Same
-	default:
-		c.Kind, c.Value, c.KeepsLease = Put, wanted.Value, leased && c.hasLease
-		c.growth += quotaBytes(wanted.KeyValue)
+	if p.decide(&c); c.Kind == Put && p.isDone(c.Difference, each.found) {
+		c.Kind, c.Value = Same, nil
 	}
 	return c
 }
+
+// decide sets the Kind of a change, and what it writes.
+func (p *Plan) decide(c *change) {
+	c.Kind, c.Value, c.Lease, c.KeepsLease, c.Expires = Put, nil, 0, false, time.Time{}
+	switch leaserule.Decide(c.source.stateNow(), c.target) {
+	case leaserule.Nothing:
+		c.Kind = Expired
+	case leaserule.Delete:
+		if c.Kind = Delete; !p.prunes {
+			c.Kind = Expired
+		}
+	case leaserule.Spare:
+		c.Kind = Leased
+	case leaserule.Report:
+		c.Kind = Missing
+	case leaserule.PutPlain:
+		c.Value = c.source.value
+	case leaserule.KeepLease:
+		c.Value, c.Lease, c.KeepsLease = c.source.value, c.PrevLease, true
+	case leaserule.Rejoin:
+		c.Value, c.Lease = c.source.value, c.source.lease
+	case leaserule.PutForTimeLeft:
+		c.Value, c.Expires = c.source.value, c.source.expires
+	}
+}
+
+// sameExpiry is how far two expiries may be apart, and still count as the same. A key that a plan has put for the time
+// that was left expires a little later than its source, because the transaction took time to arrive.
+const sameExpiry = 2 * time.Second
+
+// isDone reports whether a key, which may be nil, is what a Put would write.
+func (p *Plan) isDone(d Difference, found *client.KeyValue) bool {
+	switch {
+	case found == nil || !bytes.Equal(found.Value, d.Value):
+		return false
+	case d.Expires.IsZero():
+		return found.Lease == d.Lease
+	}
+	return found.TTL != 0 && p.leases.expiryOf(*found).Sub(d.Expires).Abs() <= sameExpiry
+}
+
+// overhead is what a key counts towards the quota beside its bytes, and what a key with a lease counts once more; see
+// client.Status.LiveBytes.
+const overhead = 200
+
+func quotaBytes(key string, value []byte, hasLease bool) int64 {
+	size := int64(len(key) + len(value) + overhead)
+	if hasLease {
+		size += overhead
+	}
+	return size
+}
+
+// hasLease reports whether a Put gives its key a lease.
+func (d Difference) hasLease() bool { return d.Lease != 0 || !d.Expires.IsZero() }

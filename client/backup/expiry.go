@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -12,34 +13,11 @@ import (
 	"kv/client"
 )
 
-// Key is a key of a backup.
+// Key is a key of a backup. Its TTL is not 0 if a put has made its lease.
 type Key struct {
 	client.KeyValue
 	// Expires is when the lease of the key would have ended without a renewal; zero for a key without a lease.
 	Expires time.Time
-}
-
-// shortestTTL is the least time to live that a cluster accepts.
-const shortestTTL = 100 * time.Millisecond
-
-// hasExpired reports whether it is too late to write a key with an expiry. The zero Time never expires.
-func hasExpired(expires time.Time) bool {
-	return !expires.IsZero() && time.Until(expires) < shortestTTL
-}
-
-// timeLeft returns the time to live for a key that has not expired. It rounds up, because an expiry is rounded down.
-func timeLeft(expires time.Time) time.Duration {
-	return max((time.Until(expires) + time.Millisecond - 1).Truncate(time.Millisecond), shortestTTL)
-}
-
-// isLock reports whether a key holds or waits for a lock or an election. A copy of such a key would block the next
-// holder, and a change of it would take the lock from the present holder.
-func isLock(kv client.KeyValue) bool {
-	if kv.Lease == 0 {
-		return false
-	}
-	_, ok := kv.Queue()
-	return ok
 }
 
 // withoutExpiry yields keys whose expiry does not matter.
@@ -58,19 +36,33 @@ func withoutExpiry(keys iter.Seq2[client.KeyValue, error]) iter.Seq2[Key, error]
 type expiries struct {
 	client *client.Client // nil if no member can be asked
 	read   Read
-	ahead  time.Duration // how far the time of the backup is ahead of the clock
+	keys   client.Range
+	ahead  time.Duration // how far the time of the backup is ahead of the clock of this process
 	local  bool          // there is no leader, so a lease counts with its whole time to live
 	listed bool          // known has all leases that the caller owns
+	// onlyKinds: only the kinds of the leases are wanted, so it asks only about keys that do not tell theirs.
+	onlyKinds bool
 
 	mu    sync.Mutex
-	known map[client.LeaseID]time.Time // guarded by mu
+	known map[client.LeaseID]knownLease // guarded by mu
+	ended map[client.LeaseID]bool       // guarded by mu; see hasEnded
+}
+
+// knownLease is what a member has said about a lease.
+type knownLease struct {
+	expires time.Time
+	ttl     time.Duration // 0 unless a put has made the lease
+}
+
+func knownOf(l client.Lease, asked time.Time) knownLease {
+	if !l.Ephemeral {
+		l.TTL = 0
+	}
+	return knownLease{asked.Add(l.Remaining), l.TTL}
 }
 
 func newExpiries(ctx context.Context, st Store, o Options) *expiries {
-	e := &expiries{read: o.Read, known: make(map[client.LeaseID]time.Time)}
-	if !o.Time.IsZero() {
-		e.ahead = time.Until(o.Time)
-	}
+	e := &expiries{read: o.Read, keys: o.Keys, ahead: time.Until(o.Time), known: make(map[client.LeaseID]knownLease)}
 	if c, ok := st.(clientStore); ok {
 		e.client = c.Client
 	}
@@ -90,44 +82,16 @@ func (e *expiries) list(ctx context.Context) error {
 	began := time.Now().Add(e.ahead)
 	leases, err := e.client.Leases(ctx)
 	for _, l := range leases {
-		e.known[l.ID] = began.Add(l.Remaining)
+		e.known[l.ID] = knownOf(l, began)
 	}
 	e.listed = err == nil
 	return err
 }
 
-// add yields keys with their expiry, which stays zero for a lock, and if it cannot be known. It holds back a part of
-// the keys, to ask for their leases at the same time.
+// add yields keys with their expiry, which stays zero for a lock, and if it cannot be known.
 func (e *expiries) add(ctx context.Context, keys iter.Seq2[client.KeyValue, error]) iter.Seq2[Key, error] {
-	return func(yield func(Key, error) bool) {
-		var held []Key
-		size := 0
-		flush := func() (more bool) {
-			if err := e.fillOrDoWithout(ctx, held); err != nil {
-				yield(Key{}, err)
-				return false
-			}
-			for _, k := range held {
-				if !yield(k, nil) {
-					return false
-				}
-			}
-			held, size = held[:0], 0
-			return true
-		}
-		for kv, err := range keys {
-			if err != nil {
-				yield(Key{}, err)
-				return
-			}
-			held = append(held, Key{KeyValue: kv})
-			size += len(kv.Key) + len(kv.Value)
-			if (len(held) == partElements || size >= mostBytes) && !flush() {
-				return
-			}
-		}
-		flush()
-	}
+	size := func(k Key) int { return len(k.Key) + len(k.Value) }
+	return inChunks(withoutExpiry(keys), size, func(chunk []Key) error { return e.fillOrDoWithout(ctx, chunk) })
 }
 
 // fillOrDoWithout is fill, except that a stale backup does not fail for want of a leader. It asks its member instead,
@@ -157,43 +121,82 @@ func (e *expiries) fill(ctx context.Context, keys []Key) error {
 	calls.SetLimit(leaseCalls)
 	for i := range keys {
 		k := &keys[i]
-		if k.Lease == 0 || isLock(k.KeyValue) {
+		tellsKind := k.TTL != 0 || k.Granted
+		if k.Lease == 0 || isLock(k.KeyValue) || (e.onlyKinds && tellsKind) {
 			continue
 		}
 		e.mu.Lock()
-		k.Expires = e.known[k.Lease]
+		l, isKnown := e.known[k.Lease]
 		e.mu.Unlock()
-		if k.Expires.IsZero() {
-			calls.Go(func() (err error) {
-				k.Expires, err = e.ofKey(ctx, k.KeyValue)
-				return err
-			})
+		if isKnown {
+			k.setLease(l)
+			continue
 		}
+		calls.Go(func() error {
+			l, err := e.ofKey(ctx, k.KeyValue)
+			k.setLease(l)
+			return err
+		})
 	}
 	return calls.Wait()
 }
 
-// ofKey asks for the expiry of a key, which is zero if the key has lost its lease. A program that keeps a key alive by
-// putting it again ends the old lease each time. If that happens during the backup, the new lease counts.
-func (e *expiries) ofKey(ctx context.Context, kv client.KeyValue) (time.Time, error) {
+// setLease sets the expiry, and the kind of the lease for a version that does not have it recorded.
+func (k *Key) setLease(l knownLease) { k.Expires, k.TTL = l.expires, cmp.Or(k.TTL, l.ttl) }
+
+// ofKey asks for the lease of a key. The expiry is zero if the lease has ended, and the key does not tell when it would
+// have expired. A program that keeps a key alive by putting it again ends the old lease each time. If that happens
+// during the backup, the new lease counts.
+func (e *expiries) ofKey(ctx context.Context, kv client.KeyValue) (knownLease, error) {
+	id := kv.Lease
 	for range mostRereads {
-		expires, err := e.ofLease(ctx, kv.Lease)
+		l, err := e.ofLease(ctx, id)
 		if !errors.Is(err, client.ErrLeaseNotFound) {
-			return expires, err
+			return l, err
 		}
 		if e.read.Revision != 0 || e.local {
 			break
 		}
 		now, err := e.client.Get(ctx, kv.Key)
 		if now.KV == nil || now.KV.CreateRevision != kv.CreateRevision {
-			return time.Time{}, err
+			return knownLease{}, err
 		}
-		kv.Lease = now.KV.Lease
+		id = now.KV.Lease
 	}
-	return time.Time{}, nil
+	if kv.TTL == 0 || e.local {
+		return knownLease{}, nil
+	}
+	if hasEnded, err := e.hasEnded(ctx, kv.Lease); hasEnded || err != nil {
+		return knownLease{}, err
+	}
+	return knownLease{expires: kv.ModifiedAt.Add(kv.TTL)}, nil
 }
 
-func (e *expiries) ofLease(ctx context.Context, id client.LeaseID) (time.Time, error) {
+// hasEnded reports whether a lease has run out or was revoked since the revision of the backup. A lease that a put has
+// made also ends when its key is written, but the old version would have lived on then.
+func (e *expiries) hasEnded(ctx context.Context, id client.LeaseID) (bool, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.ended != nil || e.read.Revision == 0 {
+		return e.ended[id], nil
+	}
+	since, err := e.client.Differences(ctx, e.keys, e.read.Revision)
+	if err != nil {
+		return false, err
+	}
+	e.ended = make(map[client.LeaseID]bool)
+	for d, err := range since.All() {
+		if err != nil {
+			return false, err
+		}
+		if d.Detached != nil && d.Detached.LeaseEnded {
+			e.ended[d.Before.Lease] = true
+		}
+	}
+	return e.ended[id], nil
+}
+
+func (e *expiries) ofLease(ctx context.Context, id client.LeaseID) (knownLease, error) {
 	var options []client.ReadOption
 	if e.local {
 		options = append(options, client.Stale(), client.At(e.read.At))
@@ -201,10 +204,10 @@ func (e *expiries) ofLease(ctx context.Context, id client.LeaseID) (time.Time, e
 	began := time.Now().Add(e.ahead)
 	l, err := e.client.TimeToLive(ctx, id, options...)
 	if err != nil {
-		return time.Time{}, err
+		return knownLease{}, err
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.known[id] = began.Add(l.Remaining)
+	e.known[id] = knownOf(l, began)
 	return e.known[id], nil
 }

@@ -61,7 +61,7 @@ func TestRestoreKeepsExpiry(t *testing.T) {
 	}{
 		{absent, permanent, ""}, {absent, 30, "new 30"},
 		{permanent, absent, "old"}, {permanent, permanent, "old"}, {permanent, 30, "old"},
-		{60, absent, "old 58"}, {60, permanent, "old 58"}, {60, 30, "old 30"},
+		{60, absent, "old 58"}, {60, permanent, "old 58"}, {60, 30, "old 58"},
 		{1, absent, ""}, {1, permanent, ""}, {1, 30, "new 30"},
 	}
 	for _, full := range []bool{false, true} {
@@ -87,7 +87,7 @@ func TestRestoreKeepsExpiry(t *testing.T) {
 			p := must(backup.NewPlan(t.Context(), backup.Of(c), bytes.NewReader(file), nil))
 			defer p.Close()
 			must(p.Apply(t.Context(), backup.Of(c), nil))
-			if got := expiring(t, c); !maps.Equal(got, want) || p.Expired != 3 || p.Detached != 1 {
+			if got := expiring(t, c); !maps.Equal(got, want) || p.Expired != 3 || p.Detached != 2 {
 				t.Errorf("full %t: %d expired, %d detached\n%q\ninstead of\n%q", full, p.Expired, p.Detached, got, want)
 			}
 			if r := restored(t, backup.Of(c), file); r.Done() != 0 {
@@ -97,7 +97,7 @@ func TestRestoreKeepsExpiry(t *testing.T) {
 	}
 }
 
-// A key whose lease somebody renews is restored within that lease, but never attached to it again.
+// A key whose lease somebody renews returns to that lease, even after its expiry in the backup.
 func TestRestoreAndRenewedLease(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -110,13 +110,13 @@ func TestRestoreAndRenewedLease(t *testing.T) {
 		file := saved(t, c, false)
 		must(c.Delete(ctx, "deleted"))
 		restored(t, backup.Of(c), file)
-		if kv := must(c.Get(ctx, "deleted")).KV; kv == nil || kv.Lease == 0 || kv.Lease == session.Lease() {
+		if kv := must(c.Get(ctx, "deleted")).KV; kv == nil || kv.Lease != session.Lease() {
 			t.Errorf("the deleted key is %+v", kv)
 		}
 		time.Sleep(61 * time.Second)
 		must(c.Put(ctx, "changed", []byte("new"), client.KeepLease()))
 		restored(t, backup.Of(c), file)
-		if got := valuesOf(t, c, ""); len(got) != 1 || got["changed"] != "old" {
+		if got := valuesOf(t, c, ""); len(got) != 2 || got["changed"] != "old" {
 			t.Errorf("after the expiry in the backup: %q", got)
 		}
 		if kv := must(c.Get(ctx, "changed")).KV; kv.Lease != session.Lease() {
@@ -190,8 +190,14 @@ func TestBackupOfKeyThatIsPutAgain(t *testing.T) {
 			t.Errorf("the backup has %+v; put again: %t", s, !first)
 		}
 		past := backup.Options{Read: backup.Read{Revision: before}}
+		if s := must(backup.Write(t.Context(), backup.Of(c), io.Discard, past)); s.Count != 1 {
+			t.Errorf("the backup of a version that was overwritten before its expiry has %+v", s)
+		}
+		now := must(other.Get(t.Context(), "alive"))
+		must(other.Revoke(t.Context(), now.KV.Lease))
+		past.Revision = now.Revision
 		if s := must(backup.Write(t.Context(), backup.Of(c), io.Discard, past)); s.Count != 0 || s.LeftOut != 1 {
-			t.Errorf("the backup of a revision whose lease has ended has %+v", s)
+			t.Errorf("the backup of a revision whose lease was revoked has %+v", s)
 		}
 	})
 }

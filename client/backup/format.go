@@ -21,9 +21,12 @@ import (
 //	{"kv_backup":3,"cluster":"playground","cluster_id":"5f…","revision":7,"time":"2026-11-30T08:15:00Z"}
 //	{"key":"color","value":"blue","create_revision":3,"mod_revision":7,"version":2}
 //	{"key":"photo","value_base64":"/9j/","create_revision":5,"mod_revision":5,"version":1}
-//	{"key":"token","value":"x",…,"version":1,"lease":"7","expires":"2026-11-30T09:00:00Z"}
+//	{"key":"token","value":"x",…,"version":1,"lease":"7","expires":"2026-11-30T09:00:00Z","ephemeral":true}
 //	{"keys":3,"leased":2,"locks":1,"left_out":1}
 //	{"sha256":"9c…"}
+//
+// A key has "ephemeral" if a put with a TTL has made its lease, and "granted" if a client has granted it. It has neither
+// if that is not known. Times are by the clock of the cluster, if that tells its time.
 //
 // A key has "modified_at" and "modified_by" if the store has recorded them. Only `kv init -from` keeps them.
 //
@@ -71,13 +74,13 @@ type writer struct {
 func newWriter(w io.Writer) *writer { return &writer{w: w, sum: sha256.New()} }
 
 // beforeKeys writes the header and, for a full backup, the state with the expiries that are known.
-func (w *writer) beforeKeys(h Head, state *kvv1.BackupPart, expiries map[client.LeaseID]time.Time) {
+func (w *writer) beforeKeys(h Head, state *kvv1.BackupPart, leases map[client.LeaseID]knownLease) {
 	w.head(h, state.GetHead())
 	for _, u := range state.GetUsers() {
 		w.user(u)
 	}
 	for _, l := range state.GetLeases() {
-		w.lease(l, expiries[client.LeaseID(l.GetLease())])
+		w.lease(l, leases[client.LeaseID(l.GetLease())].expires)
 	}
 }
 
@@ -141,6 +144,8 @@ func (w *writer) key(kv Key) {
 	w.number("version", kv.Version)
 	w.id("lease", uint64(kv.Lease))
 	w.time("expires", kv.Expires)
+	w.flag("ephemeral", kv.TTL != 0 && !kv.Expires.IsZero()) // a full backup has both in the line of the lease
+	w.flag("granted", kv.Granted)
 	if !kv.ModifiedAt.IsZero() {
 		w.data("modified_at", kv.ModifiedAt.UTC().Format(time.RFC3339Nano))
 	}

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
+	"strings"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
 )
 
 // Record is a key with its value in a file that is not a backup.
@@ -21,6 +24,9 @@ type Record struct {
 	// OnRepeat is nil unless the last value of a key counts in the record's file, as in .properties. It is then told of
 	// each line that replaces an earlier one. All records of a file must have the same function.
 	OnRepeat func(key string, earlier, later int)
+	// Unread: the record has no value, but stands for a part of the source that was not read, such as a hidden file or
+	// folder. No plan deletes Key, or a key that begins with Key and a slash.
+	Unread bool
 }
 
 // fewKeys is the most keys of an import that are read one by one. For more, the range from the first to the last is
@@ -53,7 +59,7 @@ func newImportPlan(
 	defer cancel()
 	var sorted sorter
 	defer sorted.spool.close() // an error concerns a temporary file that was deleted already
-	p := &Plan{isImport: true, txnBytes: mostTxnBytes, spool: new(spool)}
+	p := &Plan{name: recordsSource, prunes: pruned != nil, AllOrNothing: true, leases: newLeaseFinder(ctx, st)}
 	keys := &p.Backup.Keys
 	var lists listCheck
 	var onRepeat func(key string, earlier, later int)
@@ -63,6 +69,9 @@ func newImportPlan(
 			return nil, err
 		case ctx.Err() != nil:
 			return nil, notDone(ctx.Err())
+		case r.Unread:
+			p.unread = append(p.unread, r.Key)
+			continue
 		case r.Key == "":
 			return nil, fmt.Errorf("line %d: the key is empty", r.Line)
 		case pruned != nil && !pruned.Contains(r.Key):
@@ -95,28 +104,36 @@ func newImportPlan(
 	if err != nil {
 		return nil, err
 	}
-	err = p.addAll(func(yield func(change, error) bool) {
-		for c, err := range compare(wanted, lists.watch(found), changeOf) {
-			lists.check(c)
-			if ctx.Err() != nil {
-				err = notDone(ctx.Err())
+	slices.Sort(p.unread)
+	all := func(yield func(pair, error) bool) {
+		for each, err := range pairUp(sourcesOf(wanted), found) {
+			lists.check(each)
+			if err == nil && each.state == leaserule.Lacking && p.isUnread(each.key) {
+				continue
 			}
-			if (c.wanted || pruned != nil || err != nil) && !yield(c, err) {
+			if !yield(each, err) {
 				return
 			}
 		}
-	}, progress)
-	if err != nil {
+	}
+	if err := p.compare(ctx, st, all, progress); err != nil {
 		return nil, err
 	}
 	if len(lists.old.Keys) > 0 {
 		_ = p.Close() // an error concerns a temporary file that was deleted already
 		return nil, &lists.old
 	}
-	if isEtcd(ctx, st) {
-		p.txnBytes = mostEtcdBytes
-	}
 	return p, nil
+}
+
+// isUnread reports whether a key belongs to a part of the source that was not read; see Record.Unread.
+func (p *Plan) isUnread(key string) bool {
+	for more := len(p.unread) > 0; more; key, _, more = strings.CutLast(key, "/") {
+		if _, found := slices.BinarySearch(p.unread, key); found {
+			return true
+		}
+	}
+	return false
 }
 
 // reportRepeats reports and counts the sorted entries that have the key of the entry before.
@@ -156,14 +173,14 @@ func lastOfEach(sorted iter.Seq2[entry, error]) iter.Seq2[entry, error] {
 }
 
 // unique yields sorted entries as keys, and an error for one that occurs twice.
-func unique(sorted iter.Seq2[entry, error]) iter.Seq2[Key, error] {
-	return func(yield func(Key, error) bool) {
+func unique(sorted iter.Seq2[entry, error]) iter.Seq2[client.KeyValue, error] {
+	return func(yield func(client.KeyValue, error) bool) {
 		var last entry
 		for e, err := range sorted {
 			if err == nil && e.key == last.key {
 				err = fmt.Errorf("line %d: duplicate key %.100q, which is also in line %d", e.number, e.key, last.number)
 			}
-			if !yield(Key{KeyValue: client.KeyValue{Key: e.key, Value: e.value}}, err) || err != nil {
+			if !yield(client.KeyValue{Key: e.key, Value: e.value}, err) || err != nil {
 				return
 			}
 			last = e
@@ -174,7 +191,7 @@ func unique(sorted iter.Seq2[entry, error]) iter.Seq2[Key, error] {
 // present returns keys of the cluster in order: all in the range of the plan or, unless all is set, at least the wanted
 // ones that exist. It sets p.Present.
 func (p *Plan) present(
-	ctx context.Context, st *patient, wanted iter.Seq2[Key, error], lists *listCheck, all bool,
+	ctx context.Context, st *patient, wanted iter.Seq2[client.KeyValue, error], lists *listCheck, all bool,
 ) (found iter.Seq2[client.KeyValue, error], err error) {
 	if all || p.Backup.Count > fewKeys {
 		p.Present, found, err = st.scan(ctx, p.Keys, Read{}, false)

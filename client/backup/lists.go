@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
 )
 
 // The list hosts of a file has the keys hosts/0, hosts/1 and so on or, if it is empty, the key hosts with the value [].
@@ -34,10 +35,9 @@ const listTag = 1
 
 // listCheck finds the old elements. The lists are sorted together with the keys, so they take no memory of their own.
 type listCheck struct {
-	last  string          // the list of the last record
-	open  []string        // the lists that the sorted keys have reached, and that the comparison has not passed
-	found client.KeyValue // the key of the cluster that is being compared
-	old   OldElementsError
+	last string   // the list of the last record
+	open []string // the lists that the sorted keys have reached, and that the comparison has not passed
+	old  OldElementsError
 }
 
 // add adds the list of a record to the sorter, and widens keys to all elements of that list.
@@ -107,25 +107,14 @@ func isElement(kv client.KeyValue, list string) bool {
 	return kv.Lease == 0 && (isNumber || (kv.Key == list && string(kv.Value) == "[]"))
 }
 
-// watch yields the keys of the cluster, and remembers the current one for check.
-func (l *listCheck) watch(found iter.Seq2[client.KeyValue, error]) iter.Seq2[client.KeyValue, error] {
-	return func(yield func(client.KeyValue, error) bool) {
-		for kv, err := range found {
-			l.found = kv
-			if !yield(kv, err) {
-				return
-			}
-		}
-	}
-}
-
 // check takes the next compared key.
-func (l *listCheck) check(c change) {
-	l.open = slices.DeleteFunc(l.open, func(list string) bool { return c.Key >= list+"0" })
+func (l *listCheck) check(p pair) {
+	l.open = slices.DeleteFunc(l.open, func(list string) bool { return p.key >= list+"0" })
 	switch {
-	case c.wanted, !slices.ContainsFunc(l.open, func(list string) bool { return isElement(l.found, list) }):
+	case p.found == nil, p.state != leaserule.Lacking:
+	case !slices.ContainsFunc(l.open, func(list string) bool { return isElement(*p.found, list) }):
 	case len(l.old.Keys) < mostOldElements:
-		l.old.Keys = append(l.old.Keys, c.Key)
+		l.old.Keys = append(l.old.Keys, p.key)
 	default:
 		l.old.More = true
 	}

@@ -2,254 +2,210 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"iter"
-	"time"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
 )
 
-// Plan is the changes that give a cluster the keys of a backup or an import. It is for one
-// goroutine. Close it at the end.
+// Plan is the changes that make keys of a cluster equal to a source: a backup, the records of an import, other keys, or
+// their own past. All plans follow the same rules, and differ only in their source. A Plan is for one goroutine. Close
+// it at the end.
 type Plan struct {
-	// Backup describes the backup. For an import it has only the number of keys and their range, and for a revert
-	// only the cluster's ID, the revision and the range.
+	// Backup describes the backup. For an import or a transfer it has only the number of keys and their range, and for
+	// a revert only the cluster's ID, the revision and the range.
 	Backup Summary
 	// Keys is the range in which the plan changes keys. For a transfer, it is the source.
 	Keys client.Range
-	// Present has the revision of the cluster with which the backup was compared.
+	// Present has the revision of the cluster with which the source was compared.
 	Present client.Header
-	// Put, Delete, Same and Leased are the numbers of keys of each Kind.
-	Put, Delete, Same, Leased uint64
+	// Put, Delete, Same, Leased and Missing are the numbers of keys of each Kind.
+	Put, Delete, Same, Leased, Missing uint64
+	// MissingKeys are the first of the Missing keys.
+	MissingKeys []string
 	// Added is how many of the keys to put are not in the cluster, and AddedLeased how many of those get a lease.
 	Added, AddedLeased uint64
-	// Count is the number of keys that the backup has in that range, and Expired how many of them have expired.
+	// Count is the number of keys that the source has in that range, and Expired how many of them have expired.
 	Count, Expired uint64
 	// Detached is how many of the keys to put lose the lease that they have in the cluster.
 	Detached uint64
 
-	transfer *transfer // nil unless the plan is from NewTransferPlan
-	isImport bool
-	isRevert bool
-	txnBytes int    // the most in the one transaction of an import
-	spool    *spool // the changes; the tag is a Kind with marks, and the number a ModRevision
-	size     int    // of all changes in a transaction
-	growth   int64  // of all changes
-	written  int64  // the keys to put, as the quota counts them
-	// longestKey and longestValue are the puts that a cluster is most likely to refuse.
-	longestKey, longestValue *Difference
+	// AllOrNothing makes an Atomic plan fail with ErrConflict, and change nothing, if another client has changed one of
+	// the keys of the source since the comparison, or has created a key that the plan would have deleted or moved.
+	// Otherwise Apply leaves such keys alone, and does the rest. It is set for an import and a transfer.
+	AllOrNothing bool
+	// BeforeSplit, unless it is nil, is called before the first write of a plan that is not Atomic. If it returns an
+	// error, Apply changes nothing.
+	BeforeSplit func() error
+
+	name   sourceName
+	prunes bool      // the plan deletes the keys of its range that the source lacks
+	move   *Transfer // nil unless the plan deletes its source
+	unread []string  // sorted; see Record.Unread
+	leases leaseFinder
+	atomic bool
+	spool  spool // the changes, and the first keys that are the Same; see entryOf
+	sizes
 }
 
-// The marks of a change in the spool.
+// sourceName says what the source of a plan is. It is only for reports: no rule depends on it.
+type sourceName uint8
+
 const (
-	grows      = 0x80 // it makes the store larger
-	hasLease   = 0x40
-	keepsLease = 0x20
-	marks      = grows | hasLease | keepsLease
+	otherSource sourceName = iota
+	recordsSource
+	pastSource
 )
 
-// ErrNotCovered is the error of NewRangePlan for a backup of other keys. A restore would delete the keys that it lacks.
-var ErrNotCovered = errors.New("the backup does not cover these keys")
-
-// NewPlan compares a backup with the keys of the cluster in the same range, and keeps the
-// differences in a temporary file or, if it cannot write one, in memory. It changes nothing.
-// progress is called from time to time with the number of compared keys; it may be nil. Errors:
-// those of Reader and client.List.
-func NewPlan(ctx context.Context, st Store, r io.Reader, progress func(keys uint64)) (*Plan, error) {
-	rd, err := NewReader(r)
-	if err != nil {
-		return nil, err
-	}
-	return NewRangePlan(ctx, st, rd, rd.Head().Keys, progress)
+// sizes are what the limits of a cluster must allow for a plan.
+type sizes struct {
+	txnBytes int   // of all changes in a transaction
+	growth   int64 // of the store, as the quota counts it
+	peak     int64 // the growth before any room is freed
+	replaced int64 // the versions that go into the history, as the quota counts them
+	// longestKey and longestValue are the puts that a cluster is most likely to refuse.
+	longestKey, longestValue Difference
+	shortestKey              string
 }
 
-// NewRangePlan is NewPlan for a part of a backup, of which no key has been read yet. Neither it nor its plan reads or
-// writes a key outside the range. Errors: ErrNotCovered, and those of NewPlan.
-func NewRangePlan(
-	ctx context.Context, st Store, rd *Reader, keys client.Range, progress func(keys uint64),
-) (*Plan, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	saved := rd.Head().Keys
-	endsLater := saved.To != "" && (keys.To == "" || keys.To > saved.To)
-	if keys.From < saved.From || endsLater {
-		return nil, ErrNotCovered
-	}
-	if h := rd.Head(); h.StaleAt != "" && h.ClusterID == "" { // a member learns the ID from its first entry
-		return nil, fmt.Errorf("%w: %s had not loaded its keys when the backup was made", ErrDamaged, h.StaleAt)
-	}
-	present, found, err := newPatient(st).scan(ctx, keys, Read{}, false)
-	if err != nil {
-		return nil, err
-	}
-	p := &Plan{Keys: keys, Present: present, spool: new(spool)}
-	if err := p.addAll(compare(p.wanted(rd), found, changeOf), progress); err != nil {
-		return nil, err
-	}
-	p.Backup = rd.Summary()
-	return p, nil
-}
-
-// wanted yields the keys of a backup that the plan restores. It reads the whole file, for its checksum.
-func (p *Plan) wanted(rd *Reader) iter.Seq2[Key, error] {
-	return func(yield func(Key, error) bool) {
-		sameCluster := rd.Head().ClusterID == p.Present.ClusterID
-		for k, err := range rd.Keys() {
-			if err == nil && (!p.Keys.Contains(k.Key) || isLock(k.KeyValue)) {
-				continue
-			}
-			if !sameCluster { // where the same ID is another lease
-				k.Lease = 0
-			}
-			if !yield(k, err) {
-				return
-			}
-		}
-	}
-}
-
-// addAll adds changes to the plan, and closes it after an error.
-func (p *Plan) addAll(changes iter.Seq2[change, error], progress func(keys uint64)) error {
+// compare adds the changes for the pairs of the source and the store, and finds out whether they fit in one
+// transaction. It closes the plan after an error.
+func (p *Plan) compare(ctx context.Context, st Store, all iter.Seq2[pair, error], progress func(keys uint64)) error {
 	compared := uint64(0)
-	for c, err := range changes {
+	for each, err := range all {
+		if err == nil && ctx.Err() != nil {
+			err = notDone(ctx.Err())
+		}
 		if err != nil {
 			_ = p.Close() // the first error says why
 			return err
 		}
-		p.add(c)
+		if each.state != leaserule.Lacking || (p.prunes && each.found != nil) {
+			p.add(p.changeOf(each))
+		}
 		compared++
 		if progress != nil && compared%progressEvery == 0 {
 			progress(compared)
 		}
 	}
+	p.atomic = p.fitsTxn(ctx, st)
 	return nil
 }
 
+// add counts a compared key, and keeps what Apply needs of it.
 func (p *Plan) add(c change) {
-	if c.wanted {
+	state := c.source.stateNow()
+	if state != leaserule.Lacking {
 		p.Count++
 	}
-	if c.expired {
+	if state == leaserule.Expired && c.Kind != Put && c.Kind != Same {
 		p.Expired++
 	}
-	switch c.Kind {
-	case Put:
-		p.addPut(c.Difference)
-	case Delete:
-		p.Delete++
-	case Leased:
+	switch {
+	case c.Kind == Leased:
 		p.Leased++
-		return
-	case Same:
-		p.Same++
-		return
-	case Expired:
-		return
+	case c.Kind == Missing:
+		p.Missing++
+		p.MissingKeys = appendNamed(p.MissingKeys, c.Key)
+	case c.Kind == Same && p.move == nil:
+		if p.Same++; p.Same <= defaultTxnOps { // AllOrNothing makes it a condition
+			p.spool.add(entryOf(c, false))
+		}
+	case c.Kind != Expired:
+		p.addChange(c)
 	}
-	p.size += c.size()
-	p.growth += c.growth
-	e := entry{key: c.Key, value: c.Value, tag: byte(c.Kind), number: c.ModRevision, origin: c.origin}
-	if c.growth > 0 {
-		e.tag |= grows
+}
+
+// addChange adds a key that needs a write. In a move, that includes a key that is the Same, because its source must go.
+func (p *Plan) addChange(c change) {
+	var written, replaced int64
+	if c.Kind == Put {
+		p.addPut(c.Difference)
+		written = quotaBytes(c.Key, c.Value, c.hasLease())
+	} else {
+		p.Delete++
 	}
-	if c.hasLease {
-		e.tag |= hasLease
+	if c.ModRevision != 0 && c.Kind != Same {
+		replaced = quotaBytes(c.Key, c.Prev, c.PrevLease != 0)
 	}
-	if c.KeepsLease {
-		e.tag |= keepsLease
+	if p.move != nil {
+		replaced += quotaBytes(p.move.sourceOf(c.Key), c.source.value, c.source.lease != 0)
 	}
-	if !c.Expires.IsZero() {
-		e.expires = c.Expires.UnixMilli()
+	if p.shortestKey == "" || len(c.Key) < len(p.shortestKey) {
+		p.shortestKey = c.Key
 	}
-	p.spool.add(e)
+	growth := written - replaced
+	p.growth, p.peak, p.replaced = p.growth+growth, p.peak+max(growth, 0), p.replaced+replaced
+	p.txnBytes += p.bytesOf(c)
+	p.spool.add(entryOf(c, growth > 0))
 }
 
 func (p *Plan) addPut(d Difference) {
 	if p.Put++; d.ModRevision == 0 {
 		p.Added++
-		if d.origin.lease != 0 || !d.Expires.IsZero() {
+		if d.hasLease() {
 			p.AddedLeased++
 		}
 	}
-	if d.hasLease && !d.KeepsLease {
+	if d.PrevLease != 0 && !d.KeepsLease {
 		p.Detached++
 	}
-	p.written += quotaBytes(client.KeyValue{Key: d.Key, Value: d.Value})
-	if p.longestKey == nil || len(d.Key) > len(p.longestKey.Key) {
-		p.longestKey = &Difference{Kind: Put, Key: d.Key}
+	if len(d.Key) > len(p.longestKey.Key) {
+		p.longestKey = Difference{Key: d.Key}
 	}
-	if p.longestValue == nil || len(d.Value) > len(p.longestValue.Value) {
-		p.longestValue = &Difference{Kind: Put, Key: d.Key, Value: d.Value}
+	if p.longestValue.Key == "" || len(d.Value) > len(p.longestValue.Value) {
+		p.longestValue = Difference{Key: d.Key, Value: d.Value}
 	}
 }
 
 // IsImport reports whether the plan is from NewImportPlan or NewPrunePlan.
-func (p *Plan) IsImport() bool { return p.isImport }
+func (p *Plan) IsImport() bool { return p.name == recordsSource }
 
-// IsRevert reports whether the plan is from NewRevertPlan.
-func (p *Plan) IsRevert() bool { return p.isRevert }
+// IsRevert reports whether the source of the plan is the cluster's own past, as for NewRevertPlan.
+func (p *Plan) IsRevert() bool { return p.name == pastSource }
 
 // Changes returns the number of keys to change.
 func (p *Plan) Changes() uint64 { return p.Put + p.Delete }
 
-// Atomic reports whether Apply needs only one transaction, so that no client sees half of the
-// changes. It assumes the default limits of a cluster. A transfer finds out the real ones, so after
-// its Apply the answer is certain.
-func (p *Plan) Atomic() bool {
-	if p.transfer != nil {
-		return p.transfer.atomic
+// writes returns the number of puts and deletions.
+func (p *Plan) writes() uint64 {
+	if p.move != nil {
+		return p.Changes() + p.Put // each also deletes its source
 	}
-	changes, bytes := p.limits()
-	return p.Changes() <= 1 || p.Changes() <= uint64(changes) && p.size <= bytes
+	return p.Changes()
 }
+
+// Atomic reports whether Apply needs only one transaction, so that no client sees half of the changes. After Apply, the
+// answer is certain. Before, it may still become false, as when other clients keep changing the same keys.
+func (p *Plan) Atomic() bool { return p.atomic }
 
 // FitsHistory reports whether the history of a cluster has room for all changes of the plan, and for the versions that
 // they replace. Otherwise the cluster may compact the revision of Present while Apply runs. It reports true if the
 // status has no limits.
 func (p *Plan) FitsHistory(s client.Status) bool {
-	changes := p.Changes()
-	if p.transfer != nil && p.transfer.Move {
-		changes += p.Put // each also deletes its source
-	}
-	replaced := uint64(max(p.written-p.growth, 0))
-	return s.MaxHistoryChanges == 0 || (changes <= s.MaxHistoryChanges && replaced <= s.MaxHistoryBytes)
-}
-
-// limits returns the most changes and bytes in a transaction.
-func (p *Plan) limits() (changes, bytes int) {
-	switch {
-	case !p.isImport:
-		return mostChanges, mostBytes
-	case p.Changes() <= mostOps && p.size <= p.txnBytes:
-		return mostOps, p.txnBytes
-	default:
-		return mostOps, mostBytes
-	}
+	return s.MaxHistoryChanges == 0 || (p.writes() <= s.MaxHistoryChanges && uint64(p.replaced) <= s.MaxHistoryBytes)
 }
 
 // All yields the keys to change, in order.
 func (p *Plan) All() iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
-		for e, err := range p.spool.all() {
-			if !yield(e.difference(), err) {
+		for c, err := range p.spooled() {
+			if err == nil && !p.needsWrite(c.change) {
+				continue
+			}
+			if c.Kind == Same { // a move only deletes its source
+				c.Kind = Delete
+			}
+			if !yield(c.Difference, err) {
 				return
 			}
 		}
 	}
 }
 
-// difference returns an entry of Plan.spool.
-func (e entry) difference() Difference {
-	d := Difference{
-		Kind: Kind(e.tag &^ marks), Key: e.key, Value: e.value, ModRevision: e.number, origin: e.origin,
-		hasLease: e.tag&hasLease != 0, KeepsLease: e.tag&keepsLease != 0,
-	}
-	if e.expires != 0 {
-		d.Expires = time.UnixMilli(e.expires)
-	}
-	return d
+// needsWrite reports whether a change has an operation in a transaction.
+func (p *Plan) needsWrite(c change) bool {
+	return c.Kind == Put || c.Kind == Delete || (c.Kind == Same && p.move != nil)
 }
 
 // Close deletes the temporary file.

@@ -46,8 +46,8 @@ type Reader struct {
 	full     *fullState // nil unless the backup is full
 	ended    bool
 	format   uint64
-	// ahead is how far the time of the backup is in the future, which shows that one of two clocks is wrong. Each
-	// expiry is that much earlier, so that no key gets more time than it had left.
+	// ahead is how far the times in the backup are ahead of the clock of this process. That is the offset of the
+	// cluster's clock. It is more if the backup is from the future, so that no key gets more time than it had left.
 	ahead time.Duration
 }
 
@@ -145,6 +145,13 @@ func (r *Reader) invalid(what string) error {
 	return r.damaged("%s", what)
 }
 
+// SetClockOffset says how far the clock of the cluster that gets the keys is ahead of the clock of this process; see
+// client.Status.ClockOffset. The cluster's clock then decides how much time a key has left. NewPlan calls it. Call it
+// before any key is read.
+func (r *Reader) SetClockOffset(offset time.Duration) {
+	r.ahead = max(time.Until(r.summary.Time), offset)
+}
+
 // Head returns the header.
 func (r *Reader) Head() Head { return r.summary.Head }
 
@@ -229,7 +236,8 @@ func (r *Reader) readHead() error {
 	r.confirm(line)
 	r.summary.Head = Head{Cluster: h.Cluster, ClusterID: h.ClusterID, Revision: h.Revision, Time: h.Time, StaleAt: h.StaleAt,
 		Keys: client.Range{From: either(h.From, h.FromBase64), To: either(h.To, h.ToBase64)}}
-	r.format, r.ahead = number.Format, max(time.Until(h.Time), 0)
+	r.format = number.Format
+	r.SetClockOffset(0)
 	if number.Format != formatFull && !h.Full {
 		return nil
 	}
@@ -264,9 +272,11 @@ type bodyLine struct {
 	ModifiedAt time.Time `json:"modified_at"`
 	ModifiedBy string    `json:"modified_by"`
 
-	// Lease and Expires are also those of a line with a lease.
-	Lease   uint64     `json:"lease,string"`
-	Expires *time.Time `json:"expires"`
+	// Lease, Expires and Ephemeral are also those of a line with a lease.
+	Lease     uint64     `json:"lease,string"`
+	Expires   *time.Time `json:"expires"`
+	Ephemeral bool       `json:"ephemeral"`
+	Granted   bool       `json:"granted"`
 
 	Keys    *uint64 `json:"keys"`
 	Leased  uint64  `json:"leased"`
@@ -310,7 +320,7 @@ func (r *Reader) keyOf(l *bodyLine) (Key, error) {
 	kv := Key{KeyValue: client.KeyValue{
 		Value: l.ValueBase64, Lease: client.LeaseID(l.Lease),
 		CreateRevision: l.CreateRevision, ModRevision: l.ModRevision, Version: l.Version,
-		ModifiedAt: l.ModifiedAt, ModifiedBy: l.ModifiedBy,
+		ModifiedAt: l.ModifiedAt, ModifiedBy: l.ModifiedBy, Granted: l.Granted,
 	}}
 	if kv.Key = string(l.KeyBase64); l.Key != nil {
 		kv.Key = *l.Key
@@ -332,7 +342,7 @@ func (r *Reader) keyOf(l *bodyLine) (Key, error) {
 	case (l.Lease == 0) != (l.Expires == nil):
 		return Key{}, r.damaged("has a lease without an expiry, or an expiry without a lease")
 	case l.Expires != nil:
-		kv.Expires = r.expiry(*l.Expires)
+		r.setExpiry(&kv, r.expiry(*l.Expires), l.Ephemeral)
 	}
 	r.last = kv.Key
 	r.summary.Count++
@@ -342,6 +352,14 @@ func (r *Reader) keyOf(l *bodyLine) (Key, error) {
 // expiry returns a time of expiry in the backup by the clock of this process. The result is never the zero Time.
 func (r *Reader) expiry(t time.Time) time.Time {
 	return time.UnixMilli(max(t.Add(-r.ahead).UnixMilli(), 1))
+}
+
+// setExpiry sets the expiry of a key, and its TTL if a put has made its lease.
+func (r *Reader) setExpiry(k *Key, expires time.Time, ephemeral bool) {
+	if k.Expires = expires; ephemeral {
+		written := cmp.Or(k.ModifiedAt, r.summary.Time)
+		k.TTL = max(expires.Add(r.ahead).Sub(written).Truncate(time.Millisecond), time.Millisecond)
+	}
 }
 
 // readFoot checks the number of keys and the checksum, and that the file ends after it.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -51,9 +52,8 @@ type fullLine struct {
 	WriteBase64  [][]byte `json:"write_base64"`
 	Fingerprints []string `json:"fingerprints"`
 
-	TTL       *uint64 `json:"ttl_ms"`
-	Owner     uint64  `json:"owner,string"`
-	Ephemeral bool    `json:"ephemeral"`
+	TTL   *uint64 `json:"ttl_ms"`
+	Owner uint64  `json:"owner,string"`
 
 	Users  uint64 `json:"users"`
 	Leases uint64 `json:"leases"`
@@ -113,7 +113,8 @@ func (r *Reader) readFullKey(kv *Key) error {
 	if lease == nil {
 		return r.damaged("has a key whose lease is missing")
 	}
-	lease.used, kv.Expires = true, lease.expires
+	lease.used = true
+	r.setExpiry(kv, lease.expires, lease.ephemeral)
 	if isLock(kv.KeyValue) {
 		r.summary.Locks++
 	}
@@ -179,10 +180,10 @@ func (r *Reader) Parts() iter.Seq2[*kvv1.BackupPart, error] {
 func messageOf(k Key) *kvv1.KeyValue {
 	kv := &kvv1.KeyValue{
 		Key: []byte(k.Key), Value: k.Value, Lease: uint64(k.Lease), ModifiedBy: k.ModifiedBy,
-		CreateRevision: k.CreateRevision, ModRevision: k.ModRevision, Version: k.Version,
+		CreateRevision: k.CreateRevision, ModRevision: k.ModRevision, Version: k.Version, Granted: k.Granted,
 	}
-	if !k.ModifiedAt.IsZero() {
-		kv.ModifiedAt = k.ModifiedAt.UnixNano()
+	if !k.ModifiedAt.IsZero() { // the TTL counts from that time
+		kv.ModifiedAt, kv.TtlMs = k.ModifiedAt.UnixNano(), uint64(k.TTL.Milliseconds())
 	}
 	return kv
 }
@@ -196,12 +197,12 @@ func (s *fullState) yieldParts(yield func(*kvv1.BackupPart, error) bool) (more b
 	for leases := range slices.Chunk(s.leases, partElements) {
 		part := new(kvv1.BackupPart)
 		for i, l := range leases {
-			if l.ephemeral && hasExpired(l.expires) {
+			if l.ephemeral && leaserule.Until(l.expires) == leaserule.Expired {
 				leases[i].dropped = true
 				continue
 			}
 			if l.ephemeral {
-				l.ttl = uint64(timeLeft(l.expires).Milliseconds())
+				l.ttl = uint64(leaserule.TimeLeft(l.expires).Milliseconds())
 			}
 			lease := &kvv1.BackupLease{Lease: l.id, TtlMs: l.ttl, Owner: l.owner, Ephemeral: l.ephemeral}
 			part.Leases = append(part.Leases, lease)
@@ -211,11 +212,7 @@ func (s *fullState) yieldParts(yield func(*kvv1.BackupPart, error) bool) (more b
 	return more
 }
 
-// keeps reports whether a new cluster gets a key. An ephemeral lease cannot be without its key, whatever that is named.
+// keeps reports whether a new cluster gets a key.
 func (s *fullState) keeps(kv client.KeyValue) bool {
-	if kv.Lease == 0 {
-		return true
-	}
-	lease := s.lease(kv.Lease)
-	return !lease.dropped && (lease.ephemeral || !isLock(kv))
+	return kv.Lease == 0 || (!s.lease(kv.Lease).dropped && !isLock(kv))
 }

@@ -1,72 +1,81 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"time"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
 )
 
-// restoreRules are the rules of a restore, a revert and an import: a key is written only if it is as compared.
-type restoreRules struct {
-	allOrNothing bool // a key that another client has changed fails the whole import
+// ErrNotCovered is the error of NewRangePlan for a backup of other keys. A restore would delete the keys that it lacks.
+var ErrNotCovered = errors.New("the backup does not cover these keys")
+
+// NewPlan compares a backup with the keys of the cluster in the same range, and keeps the
+// differences in a temporary file or, if it cannot write one, in memory. It changes nothing.
+// progress is called from time to time with the number of compared keys; it may be nil. Errors:
+// those of Reader and client.List.
+func NewPlan(ctx context.Context, st Store, r io.Reader, progress func(keys uint64)) (*Plan, error) {
+	rd, err := NewReader(r)
+	if err != nil {
+		return nil, err
+	}
+	return NewRangePlan(ctx, st, rd, rd.Head().Keys, progress)
 }
 
-func (restoreRules) txnOf(batch []Difference) client.Txn {
-	var t client.Txn
-	for _, d := range batch {
-		t.If = append(t.If, client.ModRevisionIs(d.Key, d.ModRevision))
-		switch expired := hasExpired(d.Expires); { // since the comparison
-		case expired && d.KeepsLease: // the key of the store is spared
-		case expired, d.Kind == Delete:
-			t.Then = append(t.Then, client.OpDelete(d.Key))
-		case d.KeepsLease:
-			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.KeepLease()))
-		case d.Expires.IsZero():
-			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.WithLease(d.origin.lease)))
-		default:
-			t.Then = append(t.Then, client.OpPut(d.Key, d.Value, client.WithTTL(timeLeft(d.Expires))))
-		}
+// NewRangePlan is NewPlan for a part of a backup, of which no key has been read yet. Neither it nor its plan reads or
+// writes a key outside the range. Errors: ErrNotCovered, and those of NewPlan.
+func NewRangePlan(
+	ctx context.Context, st Store, rd *Reader, keys client.Range, progress func(keys uint64),
+) (*Plan, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	saved := rd.Head().Keys
+	endsLater := saved.To != "" && (keys.To == "" || keys.To > saved.To)
+	if keys.From < saved.From || endsLater {
+		return nil, ErrNotCovered
 	}
-	return t
+	if h := rd.Head(); h.StaleAt != "" && h.ClusterID == "" { // a member learns the ID from its first entry
+		return nil, fmt.Errorf("%w: %s had not loaded its keys when the backup was made", ErrDamaged, h.StaleAt)
+	}
+	present, found, err := newPatient(st).scan(ctx, keys, Read{}, false)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Keys: keys, Present: present, prunes: true, leases: newLeaseFinder(ctx, st)}
+	rd.SetClockOffset(p.leases.offset())
+	if err := p.compare(ctx, st, p.leases.verified(ctx, pairUp(p.savedSources(rd), found)), progress); err != nil {
+		return nil, err
+	}
+	p.Backup = rd.Summary()
+	return p, nil
 }
 
-func (r restoreRules) settle(ctx context.Context, store *patient, batch []Difference) (s settled, err error) {
-	keys := make([]string, len(batch))
-	for i, d := range batch {
-		keys[i] = d.Key
-	}
-	s.header, err = store.lookUp(ctx, keys, func(now *client.KeyValue) {
-		d := batch[0]
-		batch = batch[1:]
-		leased := d.KeepsLease || !d.Expires.IsZero() || d.origin.lease != 0
-		switch {
-		case now == nil && d.Kind == Delete,
-			now != nil && d.Kind == Put && (now.Lease != 0) == leased && bytes.Equal(now.Value, d.Value):
-			s.done = append(s.done, d)
-		case revisionOf(now) == d.ModRevision:
-			s.todo = append(s.todo, d)
-		case now == nil && d.hasLease: // the end of its lease is not the write of another client
-			if d.KeepsLease && d.Expires.IsZero() { // it was the lease of the backup
-				d.Expires = time.Now()
+// savedSources yields the keys of a backup that the plan restores. It reads the whole file, for its checksum.
+func (p *Plan) savedSources(rd *Reader) iter.Seq2[source, error] {
+	return func(yield func(source, error) bool) {
+		head := rd.Head()
+		for k, err := range rd.Keys() {
+			isSavedLock := head.Full && isLock(k.KeyValue) // no other backup has locks
+			if err == nil && (!p.Keys.Contains(k.Key) || isSavedLock) {
+				continue
 			}
-			d.ModRevision, d.hasLease, d.KeepsLease = 0, false, false
-			s.todo = append(s.todo, d)
-		default:
-			s.changed = append(s.changed, d)
+			s := source{key: k.Key, value: k.Value, state: leaserule.Plain}
+			if k.Lease != 0 {
+				s.state, s.expires = leaserule.HasTimeLeft, k.Expires
+			}
+			if head.ClusterID == p.Present.ClusterID { // elsewhere, the same ID is another lease
+				s.lease = k.Lease
+			}
+			if s.lease != 0 && k.TTL == 0 { // its owner may still renew it
+				s.state, s.ifEnded = leaserule.LeaseLives, leaserule.HasTimeLeft
+			}
+			if !yield(s, err) {
+				return
+			}
 		}
-	})
-	if err == nil && r.allOrNothing && len(s.changed) > 0 {
-		err = client.ErrConflict.Withf("another client changed %q during the import", s.changed[0].Key)
 	}
-	return s, err
-}
-
-// revisionOf returns the revision of the last change of a key, and 0 for nil.
-func revisionOf(kv *client.KeyValue) uint64 {
-	if kv == nil {
-		return 0
-	}
-	return kv.ModRevision
 }

@@ -254,12 +254,12 @@ func TestRestoreIntoSlowCluster(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		empty := written(t, newMemory(), client.Range{})
-		s := &sluggish{memory: filled("k", 600, "v"), answer: time.Minute}
-		if r := restored(t, s, empty); r.Delete != 600 || r.Changed != 0 || r.Revision != 1+10 {
+		s := &sluggish{memory: filled("k", 10_600, "v"), answer: time.Minute}
+		if r := restored(t, s, empty); r.Delete != 10_600 || r.Changed != 0 || r.Revision != 1+11 {
 			t.Errorf("%+v", r)
 		}
 		s = &sluggish{memory: newMemory(), answer: time.Minute}
-		if r := restored(t, s, written(t, filled("k", 1000, "v"), client.Range{})); r.Put != 1000 || s.revision() != 16 {
+		if r := restored(t, s, written(t, filled("k", 1000, "v"), client.Range{})); r.Put != 1000 || s.revision() != 1 {
 			t.Errorf("%+v, revision %d", r, s.revision())
 		}
 		for calls, s := range map[int32]*sluggish{1: {answer: time.Minute, leadless: true}, 6: {answer: time.Hour}} {

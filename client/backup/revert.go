@@ -2,69 +2,66 @@ package backup
 
 import (
 	"context"
-	"maps"
 	"time"
 
 	"kv/client"
+	"kv/client/internal/leaserule"
 )
 
-// NewRevertPlan is NewPlan for the keys that a range had at a revision of the cluster itself.
+// NewRevertPlan is NewPlan for the keys that a range had at a revision of the cluster itself. It reads only the keys
+// that have changed since, if the cluster can tell those; see client.Differences.
 //
-// A key returns to the lease that it had then, so that the owner's renewals keep it alive. If that lease is another
-// user's, the key gets the time that the lease has left. If the lease has ended, the key counts as Leased and is not
-// changed. In both cases, a key that has another lease by now keeps that one. Errors: those of client.List.
+// A key whose lease has run out or was revoked counts as one that the source lacks. If it is not known whether a key
+// would have expired by now, it is Missing. Errors: those of client.Differences.
 func NewRevertPlan(
 	ctx context.Context, c *client.Client, keys client.Range, revision uint64, progress func(keys uint64),
 ) (*Plan, error) {
-	if revision == 0 {
-		return nil, client.ErrInvalid.Withf("the revision must not be 0")
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	store, then := newPatient(Of(c)), Read{Revision: revision}
-	_, old, err := store.scan(ctx, keys, then, true)
+	since, err := c.Differences(ctx, keys, revision)
 	if err != nil {
 		return nil, err
 	}
-	present, found, err := store.scan(ctx, keys, Read{}, false)
-	if err != nil {
+	defer since.Close()
+	p := &Plan{Keys: keys, Present: since.Header, name: pastSource, prunes: true, leases: newLeaseFinder(ctx, Of(c))}
+	p.Backup.Head = Head{ClusterID: since.ClusterID, Revision: revision, Keys: keys}
+	changed := func(yield func(pair, error) bool) {
+		for d, err := range since.All() {
+			if !yield(pair{p.pastSource(d), d.Now()}, err) {
+				return
+			}
+		}
+	}
+	if err := p.compare(ctx, Of(c), p.leases.verified(ctx, changed), progress); err != nil {
 		return nil, err
 	}
-	leases := newExpiries(ctx, Of(c), Options{Read: then})
-	if err := leases.list(ctx); err != nil {
-		return nil, err
-	}
-	r := reverter{own: maps.Clone(leases.known), ownsAll: c.IsEtcd(ctx)}
-	p := &Plan{Keys: keys, Present: present, isRevert: true, spool: new(spool)}
-	p.Backup.Head = Head{ClusterID: present.ClusterID, Revision: revision, Keys: keys}
-	if err := p.addAll(compare(leases.add(ctx, old), found, r.changeOf), progress); err != nil {
-		return nil, err
-	}
+	p.Count, p.Same = p.Count+since.Unchanged(), p.Same+since.Unchanged()
 	return p, nil
 }
 
-// reverter decides what a revert does with each key.
-type reverter struct {
-	own     map[client.LeaseID]time.Time // the leases to which the caller may attach keys
-	ownsAll bool                         // the leases of etcd have no owners
-}
+// expiryDelay is how long a key may outlive its TTL without a renewal, while the leader ends its lease.
+const expiryDelay = time.Second
 
-// changeOf compares a key as it was with the key as it is. One of the two may be nil.
-func (r reverter) changeOf(then *Key, now *client.KeyValue) change {
-	if then == nil || then.Lease == 0 {
-		return changeOf(then, now)
+// pastSource returns a key as it was before a difference.
+func (p *Plan) pastSource(d client.Difference) source {
+	old, detached := d.Before, d.Detached
+	if old == nil {
+		return source{key: d.Last.KV.Key}
 	}
-	c := changeOf(&Key{KeyValue: then.KeyValue}, now) // without an expiry, because a lease may be renewed
-	_, isOwn := r.own[then.Lease]
-	switch hasEnded := then.Expires.IsZero(); {
-	case c.Kind != Put:
-	case isLock(then.KeyValue), hasEnded && !c.KeepsLease:
-		c.Kind = Leased
-	case c.KeepsLease && (hasEnded || now.Lease == then.Lease):
-	case isOwn || r.ownsAll:
-		c.origin.lease, c.KeepsLease = then.Lease, false
-	case !c.KeepsLease:
-		c.Expires = then.Expires
+	s := source{key: old.Key, value: old.Value, lease: old.Lease}
+	switch {
+	case old.Lease == 0:
+		s.state = leaserule.Plain
+	case isLock(*old):
+		s.state = leaserule.SourceLock
+	case detached != nil && (detached.LeaseEnded || detached.KV.ModifiedBy == "(lease)"):
+		s.state = leaserule.Expired
+	case old.TTL == 0 && (old.Granted || detached == nil):
+		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.Expired
+	case old.TTL == 0: // from before cluster version 6; the lease may have ended only because the key was written
+		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.ExpiryUnknown
+	case detached != nil && detached.KV.ModifiedAt.Sub(old.ModifiedAt) > old.TTL+expiryDelay: // somebody renewed it
+		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.ExpiryUnknown
+	default:
+		s.state, s.expires = leaserule.HasTimeLeft, p.leases.expiryOf(*old)
 	}
-	return c
+	return s
 }

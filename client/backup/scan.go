@@ -78,12 +78,12 @@ func brokenOff(err error, revision uint64) error {
 var tooLarge = []error{client.ErrTooManyOps, client.ErrTxnTooLarge, client.ErrResultTooLarge, client.ErrMessageTooLarge}
 
 // lookUp reads single keys, and calls found for each in turn; kv is nil if the key does not exist. It returns the
-// header of the last answer.
+// header of the first answer, so no key is older than that.
 func (p *patient) lookUp(ctx context.Context, keys []string, found func(kv *client.KeyValue)) (client.Header, error) {
 	if len(keys) == 1 { // its value may be larger than the result of a transaction
 		return p.get(ctx, keys[0], found)
 	}
-	if len(keys) <= mostOps {
+	if len(keys) <= fewKeys {
 		var t client.Txn
 		for _, key := range keys {
 			t.Then = append(t.Then, client.OpGet(key))
@@ -96,10 +96,11 @@ func (p *patient) lookUp(ctx context.Context, keys []string, found func(kv *clie
 			return r.Header, err
 		}
 	}
-	if h, err := p.lookUp(ctx, keys[:len(keys)/2], found); err != nil {
-		return h, err
+	h, err := p.lookUp(ctx, keys[:len(keys)/2], found)
+	if err == nil {
+		_, err = p.lookUp(ctx, keys[len(keys)/2:], found)
 	}
-	return p.lookUp(ctx, keys[len(keys)/2:], found)
+	return h, err
 }
 
 func (p *patient) get(ctx context.Context, key string, found func(kv *client.KeyValue)) (client.Header, error) {

@@ -17,14 +17,12 @@ import (
 // spoolBuffer is how many bytes a spool writes to its file, or reads from it, at a time.
 const spoolBuffer = 64 << 10
 
-// entry is a key in a spool. The user of the spool gives tag and number their meaning.
+// entry is a key in a spool. The user of the spool gives tag, number and extra their meaning.
 type entry struct {
-	key     string
-	value   []byte
-	tag     byte
-	number  uint64
-	origin  origin
-	expires int64 // Unix time in milliseconds; 0 for never
+	key          string
+	value, extra []byte
+	tag          byte
+	number       uint64
 }
 
 // spool is a list of entries that may be larger than memory. It keeps them in a temporary file, and in memory if
@@ -41,11 +39,10 @@ type spool struct {
 // size returns the position of the next entry.
 func (s *spool) size() int64 { return s.stored + int64(len(s.tail)) }
 
-// add appends an entry: tag, number, origin, expiry, key and value, both with their lengths.
+// add appends an entry: tag and number, and then extra, key and value, each with its length.
 func (s *spool) add(e entry) {
 	b := binary.AppendUvarint(append(s.tail, e.tag), e.number)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, e.origin.revision), uint64(e.origin.lease))
-	b = binary.AppendVarint(b, e.expires)
+	b = append(binary.AppendUvarint(b, uint64(len(e.extra))), e.extra...)
 	b = append(binary.AppendUvarint(b, uint64(len(e.key))), e.key...)
 	s.tail = append(binary.AppendUvarint(b, uint64(len(e.value))), e.value...)
 	if len(s.tail) >= spoolBuffer && !s.inMemory {
@@ -104,13 +101,11 @@ func readEntry(in *bufio.Reader) (e entry, err error) {
 		return e, err
 	}
 	var key []byte
-	for _, number := range []*uint64{&e.number, &e.origin.revision, (*uint64)(&e.origin.lease)} {
-		if err == nil {
-			*number, err = binary.ReadUvarint(in)
-		}
+	if err == nil {
+		e.number, err = binary.ReadUvarint(in)
 	}
 	if err == nil {
-		e.expires, err = binary.ReadVarint(in)
+		e.extra, err = readBytes(in)
 	}
 	if err == nil {
 		key, err = readBytes(in)

@@ -14,6 +14,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/client/etcdtest"
+	"kv/node"
 	"kv/node/nodetest/testsched"
 )
 
@@ -82,7 +83,7 @@ func TestTransfer(t *testing.T) {
 func TestMoveLosesNoWrite(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		p := startPeers(t, 1, "", untuned)
+		p := startPeers(t, 1, "", func(c *node.Config) { c.Limits.MaxTxnOps = 128 }) // so that 100 keys are not atomic
 		check(t, p.init(nil))
 		c := p.dial()
 		testOneWriteMeanwhile(t, c)
@@ -142,13 +143,14 @@ func TestTransferOnEtcd(t *testing.T) {
 
 // A transfer makes one revision just if the plan says so, before and after it.
 func testAtomicity(t *testing.T, c *client.Client) {
+	isKV := !c.IsEtcd(t.Context())
 	for _, test := range []struct {
 		move        bool
 		keys, bytes int
 		atomic      bool
 	}{
-		{false, 128, 1, true}, {false, 129, 1, false}, {true, 63, 1, true}, {true, 65, 1, false},
-		{true, 2, 600 << 10, true}, {true, 3, 600 << 10, !c.IsEtcd(t.Context())}, {true, 7, 600 << 10, false},
+		{false, 128, 1, true}, {false, 129, 1, isKV}, {true, 64, 1, true}, {true, 65, 1, isKV},
+		{true, 2, 600 << 10, true}, {true, 3, 600 << 10, isKV}, {true, 7, 600 << 10, false},
 	} {
 		reset(t, c, 0)
 		for i := range test.keys {
@@ -210,7 +212,7 @@ func testOneWriteMeanwhile(t *testing.T, c *client.Client) {
 				if !errors.Is(err, client.ErrConflict) || client.OutcomeOf(err) != client.NotDone || !maps.Equal(before, after) {
 					t.Errorf("%s: %v, and the keys are %v", name, err, after)
 				}
-			} else if err != nil || left > 1 || test.left != (left == 1) || r.Changed != uint64(left) {
+			} else if test.left != errors.Is(err, backup.ErrIncomplete) || (err != nil && !test.left) || left > 1 || test.left != (left == 1) || r.Changed != uint64(left) {
 				t.Errorf("%s, %d keys: %d left, %+v, %v", name, keys, left, r, err)
 			}
 		}
@@ -274,7 +276,9 @@ func testWriters(t *testing.T, c *client.Client) {
 	}
 	_, err = p.Apply(t.Context(), backup.Of(c), nil)
 	writers.Wait()
-	check(t, err)
+	if !errors.Is(err, backup.ErrIncomplete) && !errors.Is(err, client.ErrConflict) {
+		check(t, err)
+	}
 	after := valuesOf(t, c, "")
 	for key, value := range written.Range {
 		got, there := after[key.(string)]

@@ -217,7 +217,9 @@ func listQueue(
 // isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own, and from other
 // data. etcd's clients wait for all keys below the name, and so for ours.
 func isInQueue(name string, kv client.KeyValue) bool {
-	queue, ok := kv.Queue()
+	queue, ok := queuekey.Key{
+		Name: kv.Key, Value: kv.Value, Lease: uint64(kv.Lease), HasTTL: kv.TTL != 0, Granted: kv.Granted,
+	}.Queue()
 	return ok && queue == name
 }
 

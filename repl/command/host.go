@@ -64,6 +64,27 @@ func (h *Host) WriteFile(name string, replace bool, write func(io.Writer) error)
 	return safefile.WriteFile(name, safefile.WriteOptions{}, write)
 }
 
+// WriteTemp writes a new file with mode 0600 in the temporary directory, and returns its name once it is on the disk.
+// The file outlives the process. pattern is that of os.CreateTemp.
+func (h *Host) WriteTemp(pattern string, write func(io.Writer) error) (name string, err error) {
+	if h == nil {
+		return "", errNoHost
+	}
+	f, err := os.CreateTemp("", pattern)
+	if err != nil {
+		return "", plain(err)
+	}
+	err = write(f)
+	if err == nil {
+		err = f.Sync()
+	}
+	if err = cmp.Or(err, f.Close()); err != nil {
+		_ = os.Remove(f.Name()) // the first error says why
+		return "", plain(err)
+	}
+	return f.Name(), nil
+}
+
 // EnsureDir returns the names of the regular files in a directory, in order. It creates a missing directory, with mode 0700.
 func (h *Host) EnsureDir(dir string) (files []string, err error) {
 	if h == nil {

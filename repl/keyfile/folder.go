@@ -16,7 +16,7 @@ import (
 )
 
 // ReadFolder yields each file in and below a folder: its path is the key, and its bytes are the value. Hidden and special
-// files are left out, with a remark to note. Links within the folder are followed.
+// files are yielded as Unread, with a remark to note. Links within the folder are followed.
 func ReadFolder(folder *os.Root, note func(text string)) Records {
 	return collect(note, func(s *source) error {
 		return (&folderReader{source: s, files: folder.FS(), inMount: isInMount(folder.Name())}).entry(".", false)
@@ -66,7 +66,7 @@ func (f *folderReader) entry(name string, linked bool) error {
 		return f.file(name)
 	}
 	f.note("Pipes, sockets and devices, such as %q, are left out.", name)
-	return nil
+	return f.skip(name)
 }
 
 func (f *folderReader) folder(name string, info fs.FileInfo, linked bool) error {
@@ -92,6 +92,9 @@ func (f *folderReader) folder(name string, info fs.FileInfo, linked bool) error 
 		case isMount && strings.HasPrefix(e.Name(), ".."):
 		case !f.inMount && strings.HasPrefix(e.Name(), "."):
 			f.note("Hidden files and folders, such as %q, are left out.", inner)
+			if err := f.skip(inner); err != nil {
+				return err
+			}
 		default:
 			if err := f.entry(inner, linked || e.Type()&fs.ModeSymlink != 0); err != nil {
 				return err

@@ -63,6 +63,8 @@ type Options struct {
 	Encoding string
 	// DropLease allows keys that have a lease or a time to live in the file. They are read without it.
 	DropLease bool
+	// Whole refuses a file which says that it has only a part of the keys.
+	Whole bool
 }
 
 // FlagError is the error for a file that is read only after the user has said more about it.
@@ -87,11 +89,16 @@ type source struct {
 	list    string // the key of the outermost list that is being read, if any
 	// emit takes a key. Its error ends the reading.
 	emit func(line int, key string, value []byte) error
+	// skip takes the key of a file or a folder that is not read. Its error ends the reading.
+	skip func(key string) error
 	// note takes a remark about what is left out, or may be meant otherwise.
 	note func(format string, args ...any)
 	// onRepeat is backup.Record.OnRepeat.
 	onRepeat func(key string, earlier, later int)
 }
+
+// ErrPartial is the error for a file with only a part of the keys; see Options.Whole.
+var ErrPartial = errors.New("etcd has more keys than the file, which was written with --limit")
 
 var errStopped = errors.New("the caller wants no more keys")
 
@@ -129,6 +136,12 @@ func collect(note func(text string), read func(s *source) error) Records {
 				return errMark(line)
 			}
 			if !yield(backup.Record{Key: key, Value: value, Line: line, List: s.list, OnRepeat: s.onRepeat}, nil) {
+				return errStopped
+			}
+			return nil
+		}
+		s.skip = func(key string) error {
+			if !yield(backup.Record{Key: key, Unread: true}, nil) {
 				return errStopped
 			}
 			return nil

@@ -233,6 +233,9 @@ func (j *jsonReader) etcd() error {
 		}
 		raw, err := j.dec.ReadValue()
 		if name == "more" && string(raw) == "true" {
+			if j.Whole {
+				return ErrPartial
+			}
 			j.note("etcd has more keys than the file, which was written with --limit.")
 		}
 		return err

@@ -234,7 +234,7 @@ func (u *upgrade) expectNoLearner(leader *member) {
 		"-learner": m.run(u.current, "node -learner -join "+leader.address),
 		"demote":   u.run(u.current, "demote n2 -y -addr "+leader.address),
 	} {
-		if r.code == 0 || !strings.Contains(r.err, "cluster version 5") {
+		if r.code == 0 || !strings.Contains(r.err, "cluster version 6") {
 			u.t.Errorf("%s: %+v", what, r)
 		}
 	}

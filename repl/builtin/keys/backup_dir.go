@@ -68,7 +68,8 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 	if err != nil {
 		return nil, err
 	}
-	b.began = time.Now()
+	s, _ := env.Client.Status(ctx, m.Member) // without an answer, the clock of this machine counts
+	b.began = time.Now().Add(s.ClockOffset)
 	cluster := fileSafe(m.ClusterName) + "-" + fileSafe(m.ClusterID)
 	name := filepath.Join(dir, cluster+"-"+b.began.UTC().Format(stampLayout)+".kv")
 	own := backupsOf(env.Host, m.ClusterID, matching(dir, files, cluster))

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"time"
 
 	"kv/client"
 	"kv/repl/command"
 
+	"kv/internal/pairs"
 	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -58,12 +60,9 @@ var compareCommand = &command.Command{
 					c.from, c.to, c.prefix = folder, folder, true
 				}
 			}
-			now, err := env.Client.List(ctx, "", client.Within(rangeOf(c.to, c.prefix)), client.KeysOnly(), client.Limit(1))
-			if err != nil {
+			if err := c.begin(ctx, env); err != nil {
 				return nil, explainDenied(ctx, env, err)
 			}
-			now.Close()
-			c.now = now.Revision
 			return c.all(ctx, env, limit(env)), nil
 		}
 	},
@@ -75,6 +74,25 @@ type comparison struct {
 	prefix   bool
 	then     uint64 // the revision at which from is read; 0 for now
 	now      uint64 // the revision at which to is read
+	// since is set if keys are compared with their own past. Only those that have changed are read then.
+	since *client.Differences
+}
+
+// begin fixes the present revision.
+func (c *comparison) begin(ctx context.Context, env *command.Env) (err error) {
+	keys := rangeOf(c.to, c.prefix)
+	if c.then != 0 && c.from == c.to {
+		if c.since, err = env.Client.Differences(ctx, keys, c.then); err == nil {
+			c.now = c.since.Revision
+		}
+		return err
+	}
+	now, err := env.Client.List(ctx, "", client.Within(keys), client.KeysOnly(), client.Limit(1))
+	if err == nil {
+		c.now = now.Revision
+		now.Close()
+	}
+	return err
 }
 
 // all yields the keys that differ, at most limit unless that is 0, and then a verdict if there are any.
@@ -106,6 +124,9 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 				return
 			}
 		}
+		if c.since != nil {
+			compared += c.since.Unchanged()
+		}
 		switch {
 		case compared == 0 && (c.then == 0 || !c.prefix):
 			yield(divergence{}, notFound(ctx, env, c.from, c.prefix))
@@ -125,60 +146,43 @@ func differ(keys int) string {
 	return words.Count(keys, "key") + " differ"
 }
 
-// pairs yields each key of either side with its counterpart, in order.
+// pairs yields the keys of either side with their counterparts, in order. It may leave out keys that are equal.
 func (c comparison) pairs(ctx context.Context, env *command.Env) iter.Seq2[divergence, error] {
 	return func(yield func(divergence, error) bool) {
-		from, to := c.side(ctx, env, c.from, cmp.Or(c.then, c.now)), c.side(ctx, env, c.to, c.now)
-		defer from.stop()
-		defer to.stop()
-		for from.err == nil && to.err == nil && (from.head != nil || to.head != nil) {
-			var d divergence
-			switch {
-			case to.head == nil || from.head != nil && from.name < to.name:
-				d = divergence{Change: keyDeleted, From: from.take()}
-			case from.head == nil || to.name < from.name:
-				d = divergence{Change: keyAdded, To: to.take()}
-			default:
-				d = divergence{Change: keyChanged, From: from.take(), To: to.take()}
+		if c.since != nil {
+			for d, err := range c.since.All() {
+				existed := d.Before != nil || !d.Last.Deleted
+				if existed && !yield(divergenceBetween(pairOf(d.Before), pairOf(d.Now())), err) {
+					return
+				}
 			}
-			d.Key = cmp.Or(d.To, d.From).Key
-			if !yield(d, nil) {
+			return
+		}
+		side := func(name string, revision uint64) (iter.Seq2[pair, error], func(pair) string) {
+			keys := &listing{read: read{revision: revision}, rest: rangeOf(name, c.prefix)}
+			return iter.Seq2[pair, error](keys.all(ctx, env, 0)), func(p pair) string { return string(p.Key[len(name):]) }
+		}
+		from, fromName := side(c.from, cmp.Or(c.then, c.now))
+		to, toName := side(c.to, c.now)
+		for both, err := range pairs.ByKey(from, to, fromName, toName) {
+			if !yield(divergenceBetween(both.Left, both.Right), err) {
 				return
 			}
 		}
-		if err := cmp.Or(from.err, to.err); err != nil {
-			yield(divergence{}, err)
-		}
 	}
 }
 
-// side reads the keys of one side of a comparison.
-type side struct {
-	prefix string
-	next   func() (pair, error, bool)
-	stop   func()
-	head   *pair  // the next key; nil at the end
-	name   string // of head, without the prefix
-	err    error
-}
-
-func (c comparison) side(ctx context.Context, env *command.Env, name string, revision uint64) *side {
-	keys := &listing{read: read{revision: revision}, rest: rangeOf(name, c.prefix)}
-	s := &side{prefix: name}
-	s.next, s.stop = iter.Pull2(iter.Seq2[pair, error](keys.all(ctx, env, 0)))
-	s.take()
-	return s
-}
-
-// take returns the head, and reads the next one.
-func (s *side) take() *pair {
-	taken := s.head
-	p, err, more := s.next()
-	s.head, s.name, s.err = &p, strings.TrimPrefix(string(p.Key), s.prefix), err
-	if !more {
-		s.head = nil
+// divergenceBetween compares two keys, of which each may be nil.
+func divergenceBetween(from, to *pair) divergence {
+	switch {
+	case from == nil && to == nil:
+		return divergence{}
+	case to == nil:
+		return divergence{Change: keyDeleted, Key: from.Key, From: from}
+	case from == nil:
+		return divergence{Change: keyAdded, Key: to.Key, To: to}
 	}
-	return taken
+	return divergence{Change: keyChanged, Key: to.Key, From: from, To: to}
 }
 
 // The ways in which a key differs.
@@ -195,6 +199,8 @@ type divergence struct {
 	From   *pair       `json:"from"`              // nil if the key is added
 	To     *pair       `json:"to"`                // nil if it is deleted
 	Diff   string      `json:"diff" print:"null"` // the hunks of a unified diff, if both values are text
+
+	expires time.Time // in a plan, if To gets a lease of its own
 }
 
 func (d divergence) isEqual() bool {
@@ -223,8 +229,12 @@ func (d divergence) Draw(width int) string {
 
 // changes returns the lines that show how a key has changed.
 func (d divergence) changes() (lines []string) {
-	if d.From.Lease != d.To.Lease {
-		lines = append(lines, print.Dim(fmt.Sprintf("@@ %s, then %s @@", leaseText(d.From.Lease), leaseText(d.To.Lease))))
+	from, to := leaseText(d.From.Lease), leaseText(d.To.Lease)
+	if !d.expires.IsZero() {
+		to = "a TTL of " + time.Until(d.expires).Round(time.Second).String()
+	}
+	if from != to {
+		lines = append(lines, print.Dim(fmt.Sprintf("@@ %s, then %s @@", from, to)))
 	}
 	if from, to := d.From.Value, d.To.Value; d.Diff == "" && !bytes.Equal(from, to) {
 		lines = append(lines, print.Dim(fmt.Sprintf("@@ binary: %s, then %s @@", print.Size(len(from)), print.Size(len(to)))))

@@ -2,15 +2,11 @@ package keys
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"iter"
 	"path"
 	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"kv/client"
 	"kv/client/backup"
@@ -25,10 +21,9 @@ import (
 var copyCommand = &command.Command{
 	Name: "copy", Aliases: []string{"cp"}, Args: "FROM TO", Help: "Copy a key, or all keys with a prefix.", Writes: true,
 	More: "A copy has the lease of its source. Nothing is written if a target exists with another value or lease,\n" +
-		"unless -force is given. What fits in a transaction is atomic: by default 128 keys, or 64 with leases.\n" +
-		"A larger copy can be repeated after an interruption, since equal keys count as done.",
+		"unless -force is given. Other keys of the target stay.\n" + planRules,
 	Example:      "copy config/ staging/ -prefix",
-	MoreExamples: []string{"copy greeting motto -force -dry-run"},
+	MoreExamples: []string{"copy greeting motto -force -dry-run -prev -exit-code", "copy greeting motto -if-rev 12"},
 	Translate:    checkSeparator,
 	New:          transferring{verb: "copy", past: "copied"}.define,
 }
@@ -36,11 +31,10 @@ var copyCommand = &command.Command{
 var move = &command.Command{
 	Name: "move", Aliases: []string{"mv", "rename"}, Args: "FROM TO", Help: "Rename a key, or all keys with a prefix.", Writes: true,
 	More: "Keys keep their leases. Nothing is written if a target exists with another value or lease, unless\n" +
-		"-force is given. What fits in a transaction is atomic: by default 63 keys. In a larger move, each key\n" +
-		"is always in one of the two places, and the command can be repeated after an interruption. No write\n" +
-		"of another client is lost: the command fails if that leaves keys in FROM.",
+		"-force is given. A moved key counts as two changes, and is always in one of the two places. No write of\n" +
+		"another client is lost: the command fails if that leaves keys in FROM.\n" + planRules,
 	Example:      "move user/ people/ -prefix",
-	MoreExamples: []string{"move greeting motto -force -dry-run"},
+	MoreExamples: []string{"move greeting motto -force -dry-run -prev -exit-code", "move greeting motto -if-rev 12"},
 	Translate:    checkSeparator,
 	New:          transferring{Transfer: backup.Transfer{Move: true}, verb: "move", past: "moved"}.define,
 }
@@ -48,19 +42,23 @@ var move = &command.Command{
 // transferring is a copy or a move.
 type transferring struct {
 	backup.Transfer
-	verb, past    string
-	force, dryRun bool
+	verb, past string
+	force      bool
+	flags      planFlags
 }
 
 func (t transferring) define(f *flag.FlagSet) command.Run {
 	f.BoolVar(&t.Prefix, "prefix", false, t.verb+" all keys that begin with FROM, and replace that with TO")
 	f.BoolVar(&t.force, "force", false, "overwrite keys that differ")
-	f.BoolVar(&t.dryRun, "dry-run", false, "only show what would be "+t.past)
+	t.flags.define(f, false)
 	return t.run
 }
 
 func (t *transferring) run(ctx context.Context, env *command.Env, args []string) (any, error) {
 	t.From, t.To = args[0], args[1]
+	if err := t.flags.check(); err != nil {
+		return nil, err
+	}
 	plan, err := backup.NewTransferPlan(ctx, backup.Of(env.Client), t.Transfer, progress(env, "compared"))
 	env.Progress("")
 	if err != nil {
@@ -75,21 +73,36 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	if plan.Backup.Count == 0 {
 		return nil, notFound(ctx, env, t.From, t.Prefix)
 	}
-	losesKeys := t.Move
-	if plan.Put > plan.Added {
-		losesKeys = t.force // otherwise the plan is refused
-	}
-	check := checkUndo(ctx, env, plan, losesKeys)
-	if t.dryRun {
-		env.Note("%s to add, %d to overwrite, %d equal.",
-			words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete)
-		return t.preview(plan), nil
-	}
-	defer plan.Close() // an error concerns a temporary file that was deleted already
-	if err := t.refuseOverwriting(plan); err != nil {
+	if err := t.refuseOverwriting(plan); err != nil && !t.flags.dryRun {
+		_ = plan.Close() // an error concerns a temporary file that was deleted already
 		return nil, err
 	}
-	return t.apply(ctx, env, plan, check)
+	from, to := plan.Keys, rangeOf(t.To, t.Prefix)
+	run := &planRun{
+		planFlags: t.flags, env: env, plan: plan, verb: t.verb,
+		args: args, sourceFlags: append(flagIf(t.Prefix, "-prefix"), flagIf(t.force, "-force")...),
+		written: []client.Range{to}, reviewed: []client.Range{from, to}, tellsUndo: plan.Put > plan.Added,
+		summary: fmt.Sprintf("%s to add, %d to overwrite, %d equal.",
+			words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete),
+		preview: t.preview,
+		answer: func(r backup.Result) any {
+			return transferred{
+				Keys: r.Put + r.Delete, Unchanged: plan.Same, written: writtenOf(r.Header), past: t.past,
+				Atomic: plan.Atomic(), Compared: plan.Present.Revision,
+			}
+		},
+	}
+	if t.Move {
+		run.written = []client.Range{from, to} // an undo brings the source back before it drops the target
+	}
+	if t.checkSeparator() != nil { // it was allowed by --
+		run.sourceFlags = append(run.sourceFlags, "--")
+	}
+	answer, err := run.run(ctx)
+	if done, ok := answer.(transferred); ok && err == nil && done.Keys+done.Unchanged == 0 {
+		return nil, notFound(ctx, env, t.From, t.Prefix) // another client was faster, or the lease has ended
+	}
+	return answer, err
 }
 
 // notFound returns the error for a key, or a prefix, that has no keys.
@@ -110,27 +123,25 @@ func checkSeparator(f *flag.FlagSet) func(*command.Call) error {
 		if len(c.Args) != 2 || slices.Contains(c.Words, "--") {
 			return nil
 		}
-		const otherwise = ". If you mean that, write -- before FROM"
-		from, to, isPrefix := c.Args[0], c.Args[1], f.Lookup("prefix").Value.String() == "true"
-		switch {
-		case isPrefix && strings.HasSuffix(from, "/") && endsInName(to):
-			return command.Misuse("%s would become %s; write %s as TO"+otherwise,
-				syntax.Quote(from+"x"), syntax.Quote(to+"x"), command.PasteWord(to+"/"))
-		case isPrefix && strings.HasSuffix(to, "/") && endsInName(from):
-			return command.Misuse("%s would become %s; write %s as FROM"+otherwise,
-				syntax.Quote(from+"/x"), syntax.Quote(to+"/x"), command.PasteWord(from+"/"))
-		case !isPrefix && strings.HasSuffix(to, "/") && endsInName(from):
-			return command.Misuse("%s would be the new key, not its folder; write %s as TO"+otherwise,
-				syntax.Quote(to), command.PasteWord(to+path.Base(from)))
-		}
-		return nil
+		isPrefix := f.Lookup("prefix").Value.String() == "true"
+		return transferring{Transfer: backup.Transfer{From: c.Args[0], To: c.Args[1], Prefix: isPrefix}}.checkSeparator()
 	}
 }
 
-// endsInName reports whether a key ends with a letter or a digit, and so with no separator.
-func endsInName(key string) bool {
-	last, _ := utf8.DecodeLastRuneInString(key)
-	return unicode.IsLetter(last) || unicode.IsDigit(last)
+func (t transferring) checkSeparator() error {
+	const otherwise = ". If you mean that, write -- before FROM"
+	switch from, to := t.From, t.To; {
+	case t.Prefix && strings.HasSuffix(from, "/") && endsInName(to):
+		return command.Misuse("%s would become %s; write %s as TO"+otherwise,
+			syntax.Quote(from+"x"), syntax.Quote(to+"x"), command.PasteWord(to+"/"))
+	case t.Prefix && strings.HasSuffix(to, "/") && endsInName(from):
+		return command.Misuse("%s would become %s; write %s as FROM"+otherwise,
+			syntax.Quote(from+"/x"), syntax.Quote(to+"/x"), command.PasteWord(from+"/"))
+	case !t.Prefix && strings.HasSuffix(to, "/") && endsInName(from):
+		return command.Misuse("%s would be the new key, not its folder; write %s as TO"+otherwise,
+			syntax.Quote(to), command.PasteWord(to+path.Base(from)))
+	}
+	return nil
 }
 
 // refuseOverwriting returns an error if the plan overwrites a key without -force.
@@ -155,39 +166,6 @@ func (t *transferring) refuseOverwriting(p *backup.Plan) error {
 	return nil
 }
 
-// apply executes a plan.
-func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Plan, check undoCheck) (any, error) {
-	defer env.Progress("")
-	written := []client.Range{rangeOf(t.To, t.Prefix)}
-	if t.Move {
-		written = slices.Insert(written, 0, p.Backup.Keys) // an undo brings the source back before it drops the target
-	}
-	howFar := func(r backup.Result) string {
-		return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, words.Count(p.Changes(), "key"), t.past)
-	}
-	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { env.Progress(howFar(r)) })
-	if p.Put > p.Added && r.Put > 0 {
-		check.noteOverwritten(ctx, env, written...)
-	}
-	if err == nil && r.Changed > 0 {
-		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s",
-			words.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))
-	}
-	switch nothing := r.Put+r.Delete == 0; {
-	case err == nil && nothing && p.Same == 0: // another client was faster, or the lease has ended
-		return nil, notFound(ctx, env, t.From, t.Prefix)
-	case err == nil:
-		return transferred{Keys: r.Put + r.Delete, Unchanged: p.Same, Atomic: p.Atomic(), written: writtenOf(r.Header), past: t.past}, nil
-	case nothing && r.Unknown == 0 && errors.Is(err, client.ErrConflict):
-		return nil, kverr.Advise(err, "Run the command again.")
-	case nothing && (r.Unknown == 0 || p.Atomic()):
-		return nil, err
-	case r.Unknown > 0:
-		return nil, partly(err, fmt.Sprintf("%s, %d unknown", howFar(r), r.Unknown), t.verb)
-	}
-	return nil, partly(err, howFar(r), t.verb)
-}
-
 // rangeOf returns the range of a key or a prefix.
 func rangeOf(name string, isPrefix bool) client.Range {
 	if isPrefix {
@@ -201,29 +179,36 @@ type plannedKey struct {
 	Change print.State `json:"change"` // of the target: add, overwrite or equal
 	From   print.Bytes `json:"from"`
 	To     print.Bytes `json:"to"`
+	reviewed
 }
 
-// preview yields what a plan changes, and closes it. It ends with a verdict if the command would refuse the plan.
-func (t *transferring) preview(p *backup.Plan) iter.Seq2[plannedKey, error] {
-	return func(yield func(plannedKey, error) bool) {
-		defer p.Close()
-		for d, err := range p.All() {
-			next := plannedKey{print.State{Word: "overwrite", Mood: print.Warning}, print.Bytes(t.From + strings.TrimPrefix(d.Key, t.To)), print.Bytes(d.Key)}
-			switch {
-			case d.Kind == backup.Delete:
-				next.Change = print.State{Word: "equal"}
-			case d.ModRevision == 0:
-				next.Change = print.State{Word: "add", Mood: print.Good}
-			}
-			if !yield(next, err) || err != nil {
-				return
-			}
-		}
-		if !t.force && p.Put > p.Added {
-			yield(plannedKey{}, &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.",
-				words.Count(p.Put-p.Added, "key"))})
-		}
+// AppendLine implements print.Liner.
+func (k plannedKey) AppendLine(line []byte, word print.AppendWord) []byte {
+	return k.appendPlain(line, word, k.Change, k.From, k.To)
+}
+
+// preview returns what the plan changes. It ends with a verdict if the command would refuse the plan.
+func (t *transferring) preview(r review) any {
+	var verdict error
+	if overwritten := r.plan.Put - r.plan.Added; overwritten > 0 && !t.force {
+		verdict = &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.", words.Count(overwritten, "key"))}
 	}
+	return previewOf(r, t.plannedKey, verdict)
+}
+
+func (t *transferring) plannedKey(d backup.Difference, common reviewed) plannedKey {
+	from := print.Bytes(t.From + strings.TrimPrefix(d.Key, t.To))
+	change, value := print.State{Word: "overwrite", Mood: print.Warning}, d.Value
+	switch {
+	case d.Kind == backup.Delete: // a move only deletes the source
+		change, value, common.shown = print.State{Word: "equal"}, d.Prev, nil
+	case d.ModRevision == 0:
+		change = keyAdded
+	}
+	if t.Move {
+		common.shown = append(common.shown, divergence{Change: keyDeleted, Key: from, From: &pair{Value: value}})
+	}
+	return plannedKey{change, from, print.Bytes(d.Key), common}
 }
 
 // transferred is the answer to a copy or a move.
@@ -233,7 +218,8 @@ type transferred struct {
 	Atomic    bool   `json:"atomic" csv:"3"`
 	written
 	timed
-	past string
+	Compared uint64 `json:"compared_revision" csv:"last"`
+	past     string
 }
 
 // Text implements print.Texter.
@@ -242,8 +228,5 @@ func (t transferred) Text() string {
 	if t.Unchanged > 0 {
 		text += fmt.Sprintf("  %d unchanged", t.Unchanged)
 	}
-	if !t.Atomic {
-		text += "  not atomic"
-	}
-	return t.text(text)
+	return t.text(text + planned{Atomic: t.Atomic}.remark())
 }

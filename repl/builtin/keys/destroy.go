@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"kv/client"
-	"kv/client/backup"
 	"kv/repl/command"
 
-	"kv/internal/words"
 	"kv/repl/print"
 	"kv/repl/session"
 	"kv/repl/syntax"
@@ -89,14 +86,6 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 	return l.KeyCount <= 1 || env.Confirm(fmt.Sprintf("Revoke lease %d and delete its %d keys?", id, l.KeyCount)), nil
 }
 
-// noteDeleted says how to get back the keys of a range that the write with a revision has deleted.
-func noteDeleted(ctx context.Context, env *command.Env, n uint64, keys client.Range, revision uint64) {
-	if n > 0 {
-		how := undo(env, revision-1, keys) + beyondUndo(ctx, env, keys, revision-1)
-		env.Note("Deleted %s. %s", words.Count(n, "key"), how)
-	}
-}
-
 // noteTxn is noteDeleted for each range that a transaction has deleted.
 func noteTxn(ctx context.Context, env *command.Env, b *block, r client.TxnResult) {
 	ops := b.Then
@@ -108,47 +97,4 @@ func noteTxn(ctx context.Context, env *command.Env, b *block, r client.TxnResult
 			noteDeleted(ctx, env, result.Deleted, *ops[i].Range, r.Revision)
 		}
 	}
-}
-
-// revisionJump is how far a restore at least advances a cluster that never had a key, if it does. That compacts all
-// earlier revisions; see client.AdvanceRevision.
-const revisionJump = 1_000_000_000_000
-
-// noteRestored says how to undo a restore, a revert or an import, also one that stopped on the way.
-func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r backup.Result) {
-	if r.Put+r.Delete == 0 {
-		return
-	}
-	p := check.plan
-	keys := p.Keys
-	how := undo(env, p.Present.Revision, keys)
-	if p.AddedLeased > 0 { // a revert spares newer keys with a lease
-		how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
-	}
-	switch {
-	case r.Revision >= p.Present.Revision+revisionJump:
-		how = "The cluster had no keys before."
-	case check.isGone(ctx, env):
-		verb, _ := verbs(p)
-		how = "There is no undo, because the history no longer reaches back to the start of this " + verb + "."
-	case p.Detached > 0:
-		how += beyondUndo(ctx, env, keys, p.Present.Revision)
-	}
-	env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
-}
-
-// beyondUndo says, after a space, how many keys of a revision an undo cannot bring back, because their leases have
-// ended. It is "" if there are none.
-func beyondUndo(ctx context.Context, env *command.Env, keys client.Range, revision uint64) string {
-	ctx, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	o := backup.Options{Keys: keys, Read: backup.Read{Revision: revision}}
-	s, err := backup.Write(ctx, backup.Of(env.Client), io.Discard, o)
-	switch {
-	case err != nil:
-		return " It cannot bring back keys that were put with -ttl."
-	case s.LeftOut > 0:
-		return fmt.Sprintf(" It cannot bring back %s.", words.Count(s.LeftOut, "expiring key"))
-	}
-	return ""
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"kv/client"
@@ -25,10 +26,14 @@ var exportCommand = &command.Command{
 	Name: "export", Args: "FILE [PREFIX]", Help: "Write keys to a JSON, YAML, CSV, .env or shell file.",
 	More: "The file has all keys as of one revision, or those that begin with PREFIX, without it. `import FILE\n" +
 		"PREFIX` gives them the same values again. If the format cannot hold a key, nothing is written; JSON\n" +
-		"Lines and CSV hold any. Keys with a lease are skipped. If FILE is -, JSON Lines go to standard output.\n" +
+		"Lines and CSV hold any. If FILE is -, JSON Lines go to standard output. The file cannot hold an expiry,\n" +
+		"so keys that were put with -ttl need -expiring. Locks and keys with a granted lease are skipped.\n" +
 		"With -nested, keys are divided at each /, and names 0, 1, 2 and so on make a list. Values stay strings.",
-	Example:      "export app.env app/",
-	MoreExamples: []string{"export - app/ -format yaml -rev 12", "export app.json app/ -nested", "export all.json -force -stale -at n2"},
+	Example: "export app.env app/",
+	MoreExamples: []string{
+		"export - app/ -format yaml -rev 12", "export app.json app/ -nested -expiring skip",
+		"export all.json -force -stale -at n2", "export - app -as-is",
+	},
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
 		r.define(f)
@@ -36,14 +41,31 @@ var exportCommand = &command.Command{
 		command.OneOf(f, &given, "format", keyfile.WriteFormats, "write the file as %s, whatever its name")
 		nested := f.Bool("nested", false, "write JSON or YAML as a tree")
 		force := f.Bool("force", false, "replace an existing file")
+		var expiring string
+		command.OneOf(f, &expiring, "expiring", "skip|include", "`WHAT` to do with keys that were put with -ttl: %s")
+		var isAsIs bool
+		defineAsIs(f, &isAsIs)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			name, prefix := args[0], command.First(args[1:])
 			format, err := exportFormat(name, given, *nested)
 			if err != nil {
 				return nil, err
 			}
+			if len(args) > 1 && prefix == "" {
+				return nil, refuseEmptyPrefix("export", "")
+			}
 			if err := r.resolve(ctx, env); err != nil {
 				return nil, err
+			}
+			keyFlags := slices.Concat(r.words(), flagIf(isAsIs, asIs), flagIf(expiring != "", "-expiring", expiring))
+			fileFlags := slices.Concat(
+				flagIf(given != "", "-format", string(given)), flagIf(*nested, "-nested"), flagIf(*force, "-force"))
+			line := func(prefix string, more ...string) string {
+				return fileLine(env, "export", name, prefix, slices.Concat(fileFlags, keyFlags, more))
+			}
+			if endsInName(prefix) && !isAsIs {
+				withPrefix := func(prefix string) string { return line(prefix) }
+				return nil, refusePrefix(prefix, coversOthers(prefix), storeHas(ctx, env, r.revision), withPrefix)
 			}
 			var saved backup.Summary
 			write := func(w io.Writer) error {
@@ -51,9 +73,13 @@ var exportCommand = &command.Command{
 				if err != nil {
 					return err
 				}
-				o.Progress = progress(env, "read")
+				o.Progress, o.Expiring = progress(env, "read"), expiringChoices[expiring]
 				keys, err := backup.NewCopy(ctx, backup.Of(env.Client), o)
 				env.Progress("")
+				if _, isExpiring := errors.AsType[*backup.ExpiringError](err); isExpiring {
+					err = command.Misuse("%v. Skip such keys, or include them as permanent ones:", err)
+					return refusal(err, []string{line(prefix, "-expiring", "skip"), line(prefix, "-expiring", "include")})
+				}
 				if err != nil {
 					return err
 				}
@@ -68,7 +94,7 @@ var exportCommand = &command.Command{
 					err = keyfile.Write(w, format, records)
 				}
 				if err != nil {
-					return r.offerFormats(env, name, prefix, err)
+					return offerFormats(env, name, prefix, keyFlags, err)
 				}
 				saved = keys.Summary
 				noteSaved(env, saved, "only a backup holds an expiry")
@@ -78,10 +104,19 @@ var exportCommand = &command.Command{
 				return print.Stream(write), nil
 			}
 			err = writeFile(env, name, *force, write)
-			return exported{name, format, saved.Count, saved.Leased, saved.Revision}, err
+			return exported{name, format, saved.Count, saved.LeftOut, saved.Revision}, err
 		}
 	},
 	Overwrites: true,
+}
+
+// expiringChoices are the values of -expiring. Without the flag, an export refuses such keys.
+var expiringChoices = map[string]backup.Expiring{"skip": backup.SkipExpiring, "include": backup.IncludeExpiring}
+
+// words returns the flags of a read, with a revision in place of a time.
+func (r read) words() []string {
+	return slices.Concat(
+		flagIf(r.revision != 0, "-rev", fmt.Sprint(r.revision)), flagIf(r.at != "", "-at", r.at), flagIf(r.stale, "-stale"))
 }
 
 // exportFormat returns the format that was given, or else that of the file's name.
@@ -118,21 +153,12 @@ func errNothingToExport(env *command.Env, name, prefix string) error {
 }
 
 // offerFormats turns the error about a key that a format cannot hold into a refusal, which shows the exports that can.
-func (r read) offerFormats(env *command.Env, name, prefix string, err error) error {
+func offerFormats(env *command.Env, name, prefix string, flags []string, err error) error {
 	needs, found := errors.AsType[*keyfile.FlagError](err)
 	if !found {
 		return err
 	}
-	var flags, lines []string
-	if r.revision != 0 {
-		flags = append(flags, "-rev", fmt.Sprint(r.revision))
-	}
-	if r.at != "" {
-		flags = append(flags, "-at", r.at)
-	}
-	if r.stale {
-		flags = append(flags, "-stale")
-	}
+	var lines []string
 	for _, choice := range needs.Choices {
 		format, other := strings.Fields(choice), name
 		if keyfile.FormatOf(name) != "" { // programs would take the file for what its name says

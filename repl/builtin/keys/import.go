@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"iter"
-	"strings"
-	"unicode"
+	"unicode/utf8"
 
 	"kv/client"
 	"kv/client/backup"
@@ -28,13 +26,15 @@ var importCommand = &command.Command{
 	More: "Reads JSON, JSON Lines, YAML, TOML, CSV, .env, .properties, and the output of `list -o json`, `consul\n" +
 		"kv export` and `etcdctl get -w json`. PREFIX is put before each key, and nested names are joined with\n" +
 		"/. Values are stored as they are written. CSV needs a header such as key,value, or -key-field. In a\n" +
-		"folder, each file that is not hidden is a key. Nothing is written if the file has an error. Up to\n" +
-		"128 changes and 4 MiB are one transaction. If FILE is -, the keys come from standard input.\n\n" +
-		"Nothing is deleted without -prune. With it, a person is asked first, and keys with a lease are spared.",
+		"folder, each file that is not hidden is a key. Nothing is written if the file has an error. If FILE\n" +
+		"is -, the keys come from standard input.\n\n" +
+		"Nothing is deleted without -prune. With it, a person is asked first, and keys with a lease are spared.\n" +
+		planRules,
 	Example: "import config.yaml app/ -dry-run",
 	MoreExamples: []string{
 		"import users.csv users/ -key-field id", "import application.yml prod/ -document 2", "import prices.txt -format csv -encoding windows-1252",
-		"import listed.json copy/ -drop-lease", "import config.yaml app/ -prune -y",
+		"import listed.json copy/ -drop-lease", "import config.yaml app/ -prune -dry-run -prev -exit-code",
+		"import config.yaml app/ -prune -if-rev 12 -y", "import config.yaml old -as-is",
 	},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
@@ -45,40 +45,50 @@ var importCommand = &command.Command{
 		command.Value(f, &file.Encoding, "encoding", "`NAME` of an encoding other than UTF-8, such as windows-1252",
 			keyfile.ParseEncoding)
 		f.BoolVar(&file.DropLease, "drop-lease", false, "store keys for ever that have a lease or a TTL in the file")
-		prune := f.Bool("prune", false, "also delete the keys with PREFIX that the file lacks")
-		var flags planFlags
-		flags.define(f)
+		f.BoolVar(&file.prune, "prune", false, "also delete the keys with PREFIX that the file lacks")
+		defineAsIs(f, &file.asIs)
+		file.flags.define(f, true)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			file.Name, file.prefix = args[0], command.First(args[1:])
-			if *prune {
-				if err := file.checkPrune(env, f); err != nil {
-					return nil, err
-				}
+			if err := file.check(ctx, env, len(args) > 1); err != nil {
+				return nil, err
 			}
-			plan, err := file.plan(ctx, env, *prune)
+			plan, err := file.plan(ctx, env)
 			if err != nil {
-				return nil, file.explain(env, f, err)
+				return nil, file.explain(env, err)
 			}
-			if *prune {
-				return flags.run(ctx, env, plan, func(r backup.Result) any { return importedOf(plan, r) })
-			}
-			check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
-			if flags.dryRun {
-				env.Note("%s to add, %d to change, %d unchanged, %d skipped because of a lease.",
-					words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same, plan.Leased)
-				return additions(plan), nil
-			}
-			defer plan.Close() // an error concerns a temporary file that was deleted already
-			if plan.Leased > 0 {
-				env.Note("Skipped %s of locks and elections.", words.Count(plan.Leased, "key"))
-			}
-			r, err := apply(ctx, env, plan)
-			if plan.Put > plan.Added && r.Put > 0 && session.IsAsked(env) {
-				check.noteOverwritten(ctx, env, enclosing(plan.Keys))
-			}
-			return importedOf(plan, r), err
+			return file.run(ctx, env, plan)
 		}
 	},
+}
+
+// run runs the plan of the import.
+func (f importFile) run(ctx context.Context, env *command.Env, p *backup.Plan) (any, error) {
+	keys, deletions := enclosing(p.Keys), ""
+	if f.prune {
+		keys, deletions = p.Keys, fmt.Sprintf(" %d to delete,", p.Delete)
+	}
+	run := &planRun{
+		planFlags: f.flags, env: env, plan: p, verb: "import",
+		args: append([]string{f.Name}, flagIf(f.prefix != "", f.prefix)...), sourceFlags: f.sourceFlags(nil),
+		written: []client.Range{keys}, reviewed: []client.Range{client.Prefix(f.prefix)},
+		asks: f.prune, tellsUndo: f.prune || (p.Put > p.Added && session.IsAsked(env)),
+		summary: fmt.Sprintf("%s to add, %d to change,%s %d unchanged, %d skipped because of a lease.",
+			words.Count(p.Added, "key"), p.Put-p.Added, deletions, p.Same, p.Leased),
+		preview: func(r review) any { return previewOf(r, additionOf, nil) },
+		answer:  func(r backup.Result) any { return importedOf(p, r) },
+	}
+	replacesAll := p.Delete > 0 && p.Same == 0 && p.Put == p.Added
+	if replacesAll && !f.flags.yes && !f.flags.dryRun && !session.IsAsked(env) {
+		_ = p.Close() // an error concerns a temporary file that was deleted already
+		err := command.Misuse("the source has none of the present keys %s, so -prune would delete all %d",
+			which(p.Keys), p.Delete)
+		return nil, kverr.Advise(err, "`"+run.line("-dry-run")+"` shows what would change. If you mean that, add -y.")
+	}
+	if p.Leased > 0 && !f.prune && !f.flags.dryRun {
+		env.Note("Skipped %s of locks and elections.", words.Count(p.Leased, "key"))
+	}
+	return run.run(ctx)
 }
 
 func parseField(name string) (string, error) {
@@ -91,19 +101,23 @@ func parseField(name string) (string, error) {
 // importFile is a file or a folder to import.
 type importFile struct {
 	keyfile.Options
-	prefix string
+	prefix      string
+	prune, asIs bool
+	flags       planFlags
 }
 
 // plan compares the file with the keys of the cluster.
-func (f importFile) plan(ctx context.Context, env *command.Env, prune bool) (*backup.Plan, error) {
+func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, error) {
 	in, err := open(ctx, env, f.Name)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	what, records := "file", keyfile.Read(in, f.Options, noteOf(env))
+	options := f.Options
+	options.Whole = f.prune
+	what, records := "file", keyfile.Read(in, options, noteOf(env))
 	if isFolder(in) {
-		if f != (importFile{Options: keyfile.Options{Name: f.Name}, prefix: f.prefix}) {
+		if f.Options != (keyfile.Options{Name: f.Name}) {
 			return nil, command.Misuse("the files of a folder are stored as they are, so " +
 				"-format, -encoding, -key-field, -document and -drop-lease do not apply")
 		}
@@ -115,8 +129,8 @@ func (f importFile) plan(ctx context.Context, env *command.Env, prune bool) (*ba
 		what, records = "folder", keyfile.ReadFolder(folder, noteOf(env))
 	}
 	defer env.Progress("")
-	store, records, compared := backup.Of(env.Client), f.withPrefix(env, records), progress(env, "compared")
-	if prune {
+	store, records, compared := backup.Of(env.Client), f.withPrefix(ctx, env, records), progress(env, "compared")
+	if f.prune {
 		plan, err := backup.NewPrunePlan(ctx, store, records, client.Prefix(f.prefix), compared)
 		if errors.Is(err, backup.ErrNoKeys) {
 			line := command.PasteLine(env.LineStart, []string{"delete", f.prefix}, []string{"-prefix"})
@@ -146,14 +160,17 @@ func noteOf(env *command.Env) func(string) {
 	return func(text string) { env.Note("%s", text) }
 }
 
-// withPrefix puts the prefix before each key, and shows the progress.
-func (f importFile) withPrefix(env *command.Env, records keyfile.Records) keyfile.Records {
+// withPrefix puts the prefix before each key, and shows the progress. It refuses a key that would run into the prefix.
+func (f importFile) withPrefix(ctx context.Context, env *command.Env, records keyfile.Records) keyfile.Records {
+	needsSeparator := endsInName(f.prefix) && !f.asIs
 	return func(yield func(backup.Record, error) bool) {
 		read, n := progress(env, "read"), uint64(0)
 		for r, err := range records {
-			if n++; n == 1 && err == nil && runTogether(f.prefix, r.Key) {
-				env.Note("PREFIX does not end with /, so the first key is %s.", syntax.Quote(brief(f.prefix+r.Key, longValue)))
+			if first, _ := utf8.DecodeRuneInString(r.Key); err == nil && needsSeparator && isOfName(first) {
+				why := "a key would be " + syntax.Quote(brief(f.prefix+r.Key, longKey))
+				err = refusePrefix(f.prefix, why, storeHas(ctx, env, 0), f.lineWith(env))
 			}
+			n++
 			if n%1000 == 0 {
 				read(n)
 			}
@@ -168,36 +185,21 @@ func (f importFile) withPrefix(env *command.Env, records keyfile.Records) keyfil
 	}
 }
 
-// runTogether reports whether no separator stands between a prefix and a key.
-func runTogether(prefix, key string) bool {
-	isWord := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-	return strings.TrimRightFunc(prefix, isWord) != prefix && strings.TrimLeftFunc(key, isWord) != key
-}
-
 // addition is a key that an import adds, changes or deletes.
 type addition struct {
 	Change print.State `json:"change"`
 	Key    print.Bytes `json:"key"`
 	Value  print.Bytes `json:"value" print:"null"`
+	reviewed
 }
 
-// additions yields what the plan of an import changes, and closes it.
-func additions(p *backup.Plan) iter.Seq2[addition, error] {
-	return func(yield func(addition, error) bool) {
-		defer p.Close()
-		for d, err := range p.All() {
-			next := addition{print.State{Word: "change", Mood: print.Warning}, print.Bytes(d.Key), d.Value}
-			if d.ModRevision == 0 {
-				next.Change = print.State{Word: "add", Mood: print.Good}
-			}
-			if d.Kind == backup.Delete {
-				next.Change, next.Value = typeDelete, nil
-			}
-			if !yield(next, err) {
-				return
-			}
-		}
-	}
+func additionOf(d backup.Difference, common reviewed) addition {
+	return addition{common.shown[0].Change, print.Bytes(d.Key), d.Value, common}
+}
+
+// AppendLine implements print.Liner.
+func (a addition) AppendLine(line []byte, word print.AppendWord) []byte {
+	return a.appendPlain(line, word, a.Change, a.Key, a.Value)
 }
 
 // imported is the answer to an import.
@@ -209,10 +211,11 @@ type imported struct {
 	Revision  uint64 `json:"revision"`
 	Leader    string `json:"leader"`
 	Deleted   uint64 `json:"deleted"`
+	planned
 }
 
 func importedOf(p *backup.Plan, r backup.Result) imported {
-	return imported{p.Added, p.Put - p.Added, p.Same, p.Leased, r.Revision, r.Leader.Name, r.Delete}
+	return imported{p.Added, p.Put - p.Added, p.Same, p.Leased, r.Revision, r.Leader.Name, r.Delete, plannedOf(p)}
 }
 
 // Text implements print.Texter.
@@ -221,7 +224,7 @@ func (i imported) Text() string {
 	if i.Deleted > 0 {
 		text += fmt.Sprintf("  %d deleted", i.Deleted)
 	}
-	return written{Revision: i.Revision, Leader: i.Leader}.text(text)
+	return written{Revision: i.Revision, Leader: i.Leader}.text(text + i.remark())
 }
 
 // Plain implements print.Plainer.

@@ -1,10 +1,9 @@
 package keys
 
 import (
+	"context"
 	"errors"
-	"flag"
 	"fmt"
-	"slices"
 	"strings"
 
 	"kv/client/backup"
@@ -14,7 +13,11 @@ import (
 )
 
 // explain turns an error that the user can resolve into a refusal, which shows the lines that do so.
-func (f importFile) explain(env *command.Env, given *flag.FlagSet, err error) error {
+func (f importFile) explain(env *command.Env, err error) error {
+	if errors.Is(err, keyfile.ErrPartial) {
+		refusal := command.Misuse("%v, so -prune would delete keys that the source has", keyfile.ErrPartial)
+		return kverr.Advise(refusal, "Write the file again without --limit, or leave -prune out.")
+	}
 	old, found := errors.AsType[*backup.OldElementsError](err)
 	if found {
 		return askToDelete(env, old)
@@ -25,21 +28,34 @@ func (f importFile) explain(env *command.Env, given *flag.FlagSet, err error) er
 	}
 	var lines []string
 	for _, choice := range needs.Choices {
-		lines = append(lines, fileLine(env, "import", f.Name, f.prefix, f.flagsWith(given, strings.Fields(choice))))
+		flags := append(f.sourceFlags(strings.Fields(choice)), f.flags.words()...)
+		lines = append(lines, fileLine(env, "import", f.Name, f.prefix, flags))
 	}
 	return refusal(err, lines)
 }
 
-// checkPrune refuses a prefix below which -prune would delete more than the user means.
-func (f importFile) checkPrune(env *command.Env, given *flag.FlagSet) error {
-	line := func(prefix string) string { return fileLine(env, "import", f.Name, prefix, f.flagsWith(given, nil)) }
-	if f.prefix == "" {
-		err := command.Misuse("-prune needs a PREFIX, or it would delete all other keys of the cluster")
-		flags := slices.DeleteFunc(f.flagsWith(given, []string{"-dry-run"}), func(f string) bool { return f == "-y" })
-		example := fileLine(env, "import", f.Name, "app/", flags) // app/ is made up, so the line must change nothing
-		return kverr.Advise(err, "`"+example+"` shows what would change below app/.")
+// check refuses a prefix that is probably not what the user means. isGiven says whether the line has a PREFIX.
+func (f importFile) check(ctx context.Context, env *command.Env, isGiven bool) error {
+	dryRun := func(prefix string) string {
+		return fileLine(env, "import", f.Name, prefix, append(f.sourceFlags(nil), "-dry-run"))
 	}
-	return checkFolder(f.prefix, line)
+	switch {
+	case f.prune && f.prefix == "":
+		err := command.Misuse("-prune needs a PREFIX, or it would delete all other keys of the cluster")
+		return kverr.Advise(err, "`"+dryRun("app/")+"` shows what would change below app/.") // app/ is made up
+	case isGiven && f.prefix == "":
+		return refuseEmptyPrefix("import", dryRun(""))
+	case f.prune && endsInName(f.prefix) && !f.asIs:
+		return refusePrefix(f.prefix, coversOthers(f.prefix), storeHas(ctx, env, 0), f.lineWith(env))
+	}
+	return f.flags.check()
+}
+
+// lineWith returns a function that returns the command with another prefix.
+func (f importFile) lineWith(env *command.Env) func(prefix string) string {
+	return func(prefix string) string {
+		return fileLine(env, "import", f.Name, prefix, append(f.sourceFlags(nil), f.flags.words()...))
+	}
 }
 
 func askToDelete(env *command.Env, old *backup.OldElementsError) error {
@@ -54,35 +70,19 @@ func askToDelete(env *command.Env, old *backup.OldElementsError) error {
 		"the old lists with the new ones. Delete these elements first:"), lines)
 }
 
-// flagsWith returns the flags of the import, with choice, if there is one, in place of the flag that has its name.
-func (f importFile) flagsWith(given *flag.FlagSet, choice []string) (flags []string) {
-	values := map[string]string{
-		"format": string(f.Format), "encoding": f.Encoding, "key-field": f.KeyField, "document": fmt.Sprint(f.Document),
-	}
-	given.Visit(func(one *flag.Flag) {
-		name := "-" + one.Name
-		switch {
-		case len(choice) > 0 && name == choice[0]:
-		case values[one.Name] != "":
-			flags = append(flags, name, values[one.Name])
-		case slices.Contains([]string{"-dry-run", "-drop-lease", "-prune", "-y"}, name) && one.Value.String() == "true":
-			flags = append(flags, name)
+// sourceFlags returns the flags that say how the file is read and what it replaces. choice, if there is one, takes the
+// place of the flag with its name.
+func (f importFile) sourceFlags(choice []string) (flags []string) {
+	for _, given := range [][]string{
+		flagIf(f.Document != 0, "-document", fmt.Sprint(f.Document)), flagIf(f.DropLease, "-drop-lease"),
+		flagIf(f.Encoding != "", "-encoding", f.Encoding), flagIf(f.Format != "", "-format", string(f.Format)),
+		flagIf(f.KeyField != "", "-key-field", f.KeyField), flagIf(f.prune, "-prune"), flagIf(f.asIs, asIs),
+	} {
+		if command.First(given) != command.First(choice) {
+			flags = append(flags, given...)
 		}
-	})
+	}
 	return append(flags, choice...)
-}
-
-// fileLine returns a line of import or export for advice.
-func fileLine(env *command.Env, verb, name, prefix string, flags []string) string {
-	words := []string{verb, name}
-	if prefix != "" {
-		words = append(words, prefix)
-	}
-	if name == "-" { // command.PasteLine would put "--" before it
-		rest := strings.TrimPrefix(command.PasteLine(env.LineStart, words[2:], flags), env.LineStart)
-		return strings.TrimSpace(env.LineStart + verb + " - " + rest)
-	}
-	return command.PasteLine(env.LineStart, words, flags)
 }
 
 // refusal returns an error with the exit code for misuse, below which the lines are shown.

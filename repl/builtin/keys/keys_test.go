@@ -414,7 +414,8 @@ func TestRestoreMeanwhile(t *testing.T) {
 		return err == nil
 	}
 	code, text := run(t, s, "restore "+file)
-	if code != print.ExitUnknown || !strings.Contains(text, "other clients changed 1 key during the restore, such as b\n") || !strings.Contains(text, "2 of 3 keys restored") {
+	isNamed := strings.Contains(text, "left out 1 key that other clients have changed: b\n")
+	if code != print.ExitUnknown || !isNamed || !strings.Contains(text, "2 of 3 keys put") {
 		t.Errorf("exit code %d\n%s", code, text)
 	}
 	must(t, s, "expect get a == 1; expect get b == 3; expect get c == 1")

@@ -1,16 +1,12 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"kv/client"
-	"kv/client/backup"
-	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
 
@@ -18,8 +14,8 @@ import (
 	"kv/repl/syntax"
 )
 
-// A person who runs `revert` or `restore` wants something back, and may not expect to lose anything. So the questions
-// of these commands say what would be lost.
+// A person who reverts a key wants something back, and may not expect to lose anything. So the question says what
+// would be lost.
 
 // confirmRevert reports whether to give a key the value that it had at a revision. It asks a person if that would
 // delete the key, or if a typed number is a version of the key and none of its revisions: `get` shows both.
@@ -103,64 +99,4 @@ func versionAdvice(ctx context.Context, env *command.Env, key string, number uin
 		isPresent = false
 	}
 	return "", false
-}
-
-// confirmPlan reports whether to apply the plan of a restore, a revert or an import. The question names the keys that
-// it destroys.
-func confirmPlan(env *command.Env, p *backup.Plan) (bool, error) {
-	var deleted, overwritten lostKeys
-	if session.IsAsked(env) {
-		for d, err := range p.All() {
-			switch {
-			case err != nil:
-				return false, err
-			case d.Kind == backup.Delete:
-				deleted.add(d)
-			case d.ModRevision != 0:
-				overwritten.add(d)
-			}
-		}
-	}
-	verb, _ := verbs(p)
-	since, ask := "", " "+strings.ToUpper(verb[:1])+verb[1:]+"?"
-	if !p.IsImport() && p.Backup.ClusterID == p.Present.ClusterID {
-		since = fmt.Sprintf(" written after revision %d", p.Backup.Revision)
-	}
-	losses := deleted.sentence("deletes", since) + overwritten.sentence("overwrites", since)
-	return env.Confirm(summary(p) + losses + ask), nil
-}
-
-// lostKeys counts keys, and keeps those that were written last. A person is least likely to know of these.
-type lostKeys struct {
-	count  int
-	newest []backup.Difference
-}
-
-const (
-	mostLostKeys = 5  // that a sentence names
-	longKey      = 60 // a longer key is cut, so that it fits on a row
-)
-
-func (l *lostKeys) add(d backup.Difference) {
-	l.count++
-	l.newest = append(l.newest, backup.Difference{Key: d.Key, ModRevision: d.ModRevision})
-	slices.SortStableFunc(l.newest, func(a, b backup.Difference) int {
-		return cmp.Compare(b.ModRevision, a.ModRevision)
-	})
-	l.newest = l.newest[:min(len(l.newest), mostLostKeys)]
-}
-
-// sentence says what happens to the keys, after a space. It is "" if there are none.
-func (l *lostKeys) sentence(verb, since string) string {
-	if l.count == 0 {
-		return ""
-	}
-	var names []string
-	for _, d := range l.newest {
-		names = append(names, syntax.Quote(brief(d.Key, longKey)))
-	}
-	if older := l.count - len(names); older > 0 {
-		names = append(names, fmt.Sprintf("%d more", older))
-	}
-	return fmt.Sprintf(" This %s %s%s: %s.", verb, words.Count(l.count, "key"), since, words.List(names))
 }

@@ -2,70 +2,321 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"flag"
-	"unicode"
-	"unicode/utf8"
+	"fmt"
+	"slices"
+	"strings"
 
+	"kv/client"
 	"kv/client/backup"
+	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
-// This file has what the commands share that make a range of keys equal to a file or to its own past: `restore`,
-// `import -prune` and `revert -prefix`.
+// `import`, `restore`, `revert -prefix`, `copy` and `move` make keys equal to a source. Each of them only compares its
+// source with the store. This file has the other steps, which are the same for all: guard, show, apply and report.
+
+// planRules is the part of a help text that these commands share.
+const planRules = "Up to 10,000 changes and 4 MiB are one transaction. If a key is left out, the command names it and " +
+	"fails."
 
 // planFlags say how a plan is run.
-type planFlags struct{ dryRun, yes bool }
+type planFlags struct {
+	dryRun, exitCode, prev bool
+	yes                    bool
+	ifRevision             uint64
+}
 
-func (p *planFlags) define(f *flag.FlagSet) {
+// define defines the flags. A command that asks a question has -y.
+func (p *planFlags) define(f *flag.FlagSet, asks bool) {
 	f.BoolVar(&p.dryRun, "dry-run", false, "only show what would change")
-	f.BoolVar(&p.yes, "y", false, "do not ask")
+	f.BoolVar(&p.exitCode, "exit-code", false, "with -dry-run, exit with 1 if anything would change")
+	f.BoolVar(&p.prev, "prev", false, "with -dry-run, give scripts the present values, too")
+	command.Value(f, &p.ifRevision, "if-rev", "fail if one of the keys was written or deleted after revision `REV`",
+		command.Nonzero(command.Uint[uint64]))
+	if asks {
+		f.BoolVar(&p.yes, "y", false, "do not ask")
+	}
+}
+
+func (p planFlags) check() error {
+	if !p.dryRun && (p.exitCode || p.prev) {
+		return command.Misuse("-exit-code and -prev need -dry-run")
+	}
+	return nil
 }
 
 // words returns the flags as they were given.
-func (p planFlags) words() (flags []string) {
-	if p.dryRun {
-		flags = append(flags, "-dry-run")
+func (p planFlags) words() []string {
+	flags := slices.Concat(flagIf(p.dryRun, "-dry-run"), flagIf(p.exitCode, "-exit-code"), flagIf(p.prev, "-prev"))
+	if p.ifRevision != 0 {
+		flags = append(flags, "-if-rev", fmt.Sprint(p.ifRevision))
 	}
-	if p.yes {
-		flags = append(flags, "-y")
-	}
-	return flags
+	return append(flags, flagIf(p.yes, "-y")...)
 }
 
-// run shows a plan, or asks, applies it and says how to undo it. It closes the plan.
-func (p planFlags) run(
-	ctx context.Context, env *command.Env, plan *backup.Plan, answer func(backup.Result) any,
-) (any, error) {
-	check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
-	if p.dryRun {
-		env.Note("%s", summary(plan))
-		if plan.IsImport() {
-			return additions(plan), nil
-		}
-		return differences(plan), nil
+// flagIf returns the words of a flag that is set.
+func flagIf(isSet bool, words ...string) []string {
+	if !isSet {
+		return nil
 	}
-	defer plan.Close() // an error concerns a temporary file that was deleted already
-	if plan.Changes() > 0 && !p.yes {
-		confirmed, err := confirmPlan(env, plan)
+	return words
+}
+
+// planRun is one run of a plan, with what differs between the commands.
+type planRun struct {
+	planFlags
+	env  *command.Env
+	plan *backup.Plan
+
+	// verb is the name of the command. args and sourceFlags say which keys and which source it has compared, so that
+	// they mean the same later. For example, they have a revision in place of a time.
+	verb              string
+	args, sourceFlags []string
+	// summary says what the plan changes.
+	summary string
+	// written are the ranges that the plan changes, in the order in which an undo must revert them. reviewed are those
+	// that -if-rev is about.
+	written, reviewed []client.Range
+	// asks: a person is asked first. tellsUndo: a note says how to undo the change.
+	asks, tellsUndo bool
+	// rescue is set if the source is the history, which the plan's own changes may push out.
+	rescue *rescue
+
+	// preview returns the answer to -dry-run, and answer that to a real run.
+	preview func(review) any
+	answer  func(backup.Result) any
+}
+
+// run shows the plan, or applies it. It closes the plan.
+func (r *planRun) run(ctx context.Context) (any, error) {
+	p := r.plan
+	if err := r.guard(ctx); err != nil {
+		_ = p.Close() // an error concerns a temporary file that was deleted already
+		return nil, err
+	}
+	undo := checkUndo(ctx, r)
+	if r.dryRun {
+		r.env.Note("%s Compared at revision %d.", r.description(), p.Present.Revision)
+		return r.preview(review{r}), nil
+	}
+	defer p.Close()
+	if r.asks && !r.yes && p.Changes() > 0 {
+		confirmed, err := review{r}.confirm()
 		if !confirmed {
 			return command.Unchanged, err
 		}
 	}
-	r, err := apply(ctx, env, plan)
-	noteRestored(ctx, env, check, r)
-	return answer(r), err
+	if r.asks && !r.yes && session.IsAsked(r.env) { // a person may have read the question for long
+		if err := r.guard(ctx); err != nil {
+			return nil, err
+		}
+	}
+	result, err := r.apply(ctx)
+	if p.Count > 0 && p.Expired == p.Count {
+		r.env.Note("Each key of the source has expired, so none comes back.")
+	}
+	if r.tellsUndo {
+		undo.note(ctx, result)
+	}
+	return r.answer(result), r.report(ctx, result, err)
 }
 
-// checkFolder refuses a prefix that ends within a name, because the command would delete keys of other names that begin
-// alike. line returns the command with another prefix.
-func checkFolder(prefix string, line func(prefix string) string) error {
-	last, _ := utf8.DecodeLastRuneInString(prefix)
-	if !unicode.In(last, unicode.Letter, unicode.Digit, unicode.Mark) {
+// description returns the summary, and says if the plan is not atomic.
+func (r *planRun) description() string {
+	if r.plan.Atomic() {
+		return r.summary
+	}
+	return r.summary + " This is not atomic."
+}
+
+// guard enforces -if-rev.
+func (r *planRun) guard(ctx context.Context) error {
+	if r.ifRevision == 0 {
 		return nil
 	}
-	err := command.Misuse("PREFIX must end with a separator such as /, because %s also covers keys such as %s",
-		syntax.Quote(prefix), syntax.Quote(prefix+"2/x"))
-	return kverr.Advise(err, "Write `"+line(prefix+"/")+"`.")
+	r.plan.AllOrNothing = true
+	for _, keys := range r.reviewed {
+		err := r.plan.CheckUnchanged(ctx, r.env.Client, keys, r.ifRevision)
+		if errors.Is(err, client.ErrCompacted) {
+			err = kverr.From(err).Withf("the history no longer tells what was written after revision %d", r.ifRevision)
+		}
+		if errors.Is(err, client.ErrConflict) || errors.Is(err, client.ErrCompacted) {
+			return kverr.Advise(err, "To review the change again: `"+r.line("-dry-run")+"`")
+		}
+		if err != nil {
+			return kverr.From(err).WithOutcome(client.NotDone)
+		}
+	}
+	return nil
+}
+
+// line returns the command with other planFlags.
+func (r *planRun) line(flags ...string) string {
+	return commandLine(r.env, append([]string{r.verb}, r.args...), slices.Concat(r.sourceFlags, flags))
+}
+
+// howToFinish returns a clause with the line that does what an interrupted run has left to do.
+func (r *planRun) howToFinish() string {
+	switch {
+	case r.rescue.isSaved():
+		return r.rescue.howToFinish(r)
+	case r.ifRevision != 0: // the writes of this run would make it fail, and without it a later fix could be erased
+		return "`" + r.line("-dry-run") + "` shows what is left to do"
+	}
+	return "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it"
+}
+
+// apply executes the plan.
+func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
+	env, p := r.env, r.plan
+	defer env.Progress("")
+	if p.Changes() > 0 {
+		unrecorded(env, r.written...)
+	}
+	p.BeforeSplit = func() error {
+		if err := r.rescue.save(ctx, r); err != nil {
+			return err
+		}
+		env.Progress("")
+		env.Warn("warning: this " + r.verb + " is not atomic, so other clients may see a part of it. " +
+			"If it is interrupted, " + r.howToFinish() + ".")
+		return nil
+	}
+	result, err := p.Apply(ctx, backup.Of(env.Client), func(done backup.Result) { env.Progress(r.howFar(done)) })
+	if result.NotAdvanced != nil {
+		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. "+
+			"Restart the clients of the old cluster, whose watches and expected revisions are no longer valid.",
+			p.Backup.Revision, result.NotAdvanced)
+	}
+	if err == nil {
+		r.rescue.remove(env)
+	}
+	return result, err
+}
+
+// howFar says how much of the plan is done.
+func (r *planRun) howFar(done backup.Result) string {
+	p := r.plan
+	if r.verb == "move" {
+		return fmt.Sprintf("%d of %s moved", done.Put+done.Delete, words.Count(p.Changes(), "key"))
+	}
+	var counts []string
+	if p.Put > 0 {
+		counts = append(counts, fmt.Sprintf("%d of %s put", done.Put, words.Count(p.Put, "key")))
+	}
+	if p.Delete > 0 {
+		counts = append(counts, fmt.Sprintf("%d of %s deleted", done.Delete, words.Count(p.Delete, "key")))
+	}
+	return strings.Join(counts, ", ")
+}
+
+// report returns the error of a run that has not done all of its plan, with the way on. It is nil after success.
+func (r *planRun) report(ctx context.Context, result backup.Result, err error) error {
+	isUnwritten := result.Put+result.Delete+result.Unknown == 0
+	var advice string
+	switch {
+	case errors.Is(err, backup.ErrIncomplete):
+		err, advice = r.leftOut(ctx, result)
+	case errors.Is(err, client.ErrConflict) && r.ifRevision == 0:
+		advice = "To try again: `" + r.line(flagIf(r.yes, "-y")...) + "`"
+	case errors.Is(err, client.ErrConflict):
+		advice = "To review the change again: `" + r.line("-dry-run") + "`"
+	case err == nil || isUnwritten:
+		return err
+	case print.IsLasting(err):
+		advice = strings.TrimSpace(print.Describe(err).Advice + " Once the cause is removed, " + r.howToFinish() + ".")
+	default:
+		advice = r.howToFinish() + "."
+	}
+	if isUnwritten {
+		return kverr.Advise(err, advice)
+	}
+	done := r.howFar(result)
+	if result.Unknown > 0 {
+		done += fmt.Sprintf(", %d unknown", result.Unknown)
+	}
+	return &command.PartialError{Err: err, Done: done + ". " + advice}
+}
+
+// leftOut returns the error that names the keys which a run has left out, and the advice for them.
+func (r *planRun) leftOut(ctx context.Context, result backup.Result) (_ error, advice string) {
+	var problems, ways []string
+	if result.Changed > 0 {
+		problems = append(problems, fmt.Sprintf("the %s has left out %s that other clients have changed: %s",
+			r.verb, words.Count(result.Changed, "key"), someKeys(result.Named, result.Changed)))
+		ways = append(ways, "`"+r.line("-dry-run")+"` shows how they differ.")
+	}
+	if result.Missing > 0 {
+		problems = append(problems, describeMissing(result.Missing, result.MissingKeys))
+		if r.plan.IsRevert() {
+			ways = append(ways, howToPutAgain(ctx, r.env, result.MissingKeys[0], r.plan.Backup.Revision))
+		}
+	}
+	if r.rescue.isSaved() {
+		ways = append(ways, "The source stays saved in "+r.rescue.file+".")
+	}
+	return client.ErrConflict.Withf("%s", strings.Join(problems, "; ")), strings.Join(ways, " ")
+}
+
+func describeMissing(count uint64, first []string) string {
+	return fmt.Sprintf("%s cannot come back, because the lease has ended and the expiry is not known: %s",
+		words.Count(count, "key"), someKeys(first, count))
+}
+
+// longKey is the length at which a key is cut in a sentence, so that it fits on a row.
+const longKey = 60
+
+// someKeys names the first of so many keys.
+func someKeys(first []string, count uint64) string {
+	var names []string
+	for _, key := range slices.Sorted(slices.Values(first)) {
+		names = append(names, syntax.Quote(brief(key, longKey)))
+	}
+	if others := count - uint64(len(names)); others > 0 {
+		names = append(names, fmt.Sprintf("%d more", others))
+	}
+	return words.List(names)
+}
+
+// planned is the part of an answer that all plans have.
+type planned struct {
+	Atomic   bool   `json:"atomic" csv:"last"`
+	Compared uint64 `json:"compared_revision" csv:"last"`
+}
+
+func plannedOf(p *backup.Plan) planned { return planned{p.Atomic(), p.Present.Revision} }
+
+// remark is the end of the counts in an answer.
+func (p planned) remark() string {
+	if p.Atomic {
+		return ""
+	}
+	return "  not atomic"
+}
+
+// commandLine returns a line for advice. Its first argument may be the - that stands for a standard stream. If flags
+// has --, the arguments follow that.
+func commandLine(env *command.Env, words, flags []string) string {
+	if i := slices.Index(flags, "--"); i >= 0 {
+		start := command.PasteLine(env.LineStart, words[:1], slices.Concat(flags[:i], flags[i+1:])) + " -- "
+		rest := strings.TrimPrefix(command.PasteLine(env.LineStart, nil, words[1:]), env.LineStart)
+		return start + rest
+	}
+	isFileCommand := slices.Contains([]string{"import", "export", "restore"}, words[0])
+	if isFileCommand && words[1] == "-" { // command.PasteLine would put "--" before it
+		rest := strings.TrimPrefix(command.PasteLine(env.LineStart, words[2:], flags), env.LineStart)
+		return strings.TrimSpace(env.LineStart + words[0] + " - " + rest)
+	}
+	return command.PasteLine(env.LineStart, words, flags)
+}
+
+// fileLine returns a line of import, export or restore for advice. It leaves out an empty prefix.
+func fileLine(env *command.Env, verb, name, prefix string, flags []string) string {
+	return commandLine(env, append([]string{verb, name}, flagIf(prefix != "", prefix)...), flags)
 }

@@ -38,7 +38,7 @@ func TestPruneThenExport(t *testing.T) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), transcript.Start(t, table, 1)
 		must(t, s, "put app 1; put app0 1; put apple/K1 1")
 		for _, format := range slices.Sorted(maps.Keys(pruneFormats)) {
-			for _, most := range []int{4, 200} { // one transaction, and several
+			for _, most := range []int{4, 200} {
 				leased := map[string]bool{}
 				for range random.IntN(most) {
 					key, ttl := fmt.Sprint("K", random.IntN(most)), []string{"", "", "-ttl 1h"}[random.IntN(3)]
@@ -49,10 +49,10 @@ func TestPruneThenExport(t *testing.T) {
 				for range random.IntN(most) {
 					want[fmt.Sprint("K", random.IntN(most))] = fmt.Sprint(random.IntN(3))
 				}
-				line := "import " + syntax.Quote(writeKeys(t, format, want)) + " app/ -prune -o plain"
+				line := "import " + syntax.Quote(writeKeys(t, format, want)) + " app/ -prune -y -o plain"
 				must(t, s, line)
 				exported := filepath.Join(t.TempDir(), "out.json")
-				must(t, s, "export "+syntax.Quote(exported)+" app/")
+				must(t, s, "export "+syntax.Quote(exported)+" app/ -expiring skip")
 				var got map[string]string
 				text, _ := os.ReadFile(exported)
 				if err := json.Unmarshal(text, &got); err != nil || !maps.Equal(got, want) {

@@ -6,7 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"iter"
+	"strings"
 	"time"
 
 	"kv/client"
@@ -22,45 +22,47 @@ import (
 var restore = &command.Command{
 	Name: "restore", Args: "FILE [PREFIX]", Help: "Load keys from a backup.", Writes: true,
 	More: "Puts the keys that differ from the backup, and deletes those that are not in it, unless they have a\n" +
-		"lease. With PREFIX, or from a backup of a prefix, it changes only keys with that prefix. A key with a\n" +
-		"lease gets the time that it has left, or keeps the lease that it has now. Locks and elections are never\n" +
-		"restored. Each transaction makes up to 64 changes, so other clients may see a part of a larger restore.\n" +
-		"Of a full backup, only the keys are restored; `kv init -from` restores all. If FILE is -, the backup\n" +
-		"comes from standard input.",
-	Example:      "restore users.kv -dry-run",
-	MoreExamples: []string{"restore users.kv -y", "restore all.kv shop/"},
+		"lease. With PREFIX, or from a backup of a prefix, it changes only keys with that prefix. A key returns\n" +
+		"to its lease, or gets the time that it has left. Locks and elections are never restored. Of a full\n" +
+		"backup, only the keys are restored; `kv init -from` restores all. If FILE is -, the backup comes from\n" +
+		"standard input.\n" + planRules,
+	Example: "restore users.kv -dry-run",
+	MoreExamples: []string{
+		"restore users.kv -y", "restore all.kv shop/ -dry-run -prev -exit-code", "restore all.kv user -as-is -if-rev 12",
+	},
 	New: func(f *flag.FlagSet) command.Run {
-		var flags planFlags
-		flags.define(f)
+		var r restoring
+		r.define(f, true)
+		defineAsIs(f, &r.asIs)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			r := restoring{env: env, flags: flags, file: args[0], prefix: command.First(args[1:])}
-			if len(args) > 1 && r.prefix == "" {
-				err := command.Misuse("PREFIX is empty")
-				return nil, kverr.Advise(err, "To restore all keys of the backup, write `"+r.line("")+"`.")
-			}
-			if err := checkFolder(r.prefix, r.line); err != nil {
+			r.env, r.file, r.prefix = env, args[0], command.First(args[1:])
+			if err := r.check(); err != nil {
 				return nil, err
+			}
+			if len(args) > 1 && r.prefix == "" {
+				return nil, refuseEmptyPrefix("restore", fileLine(env, "restore", r.file, "", []string{"-dry-run"}))
 			}
 			plan, err := r.plan(ctx)
 			if err != nil {
 				return nil, err
 			}
+			if hasNoKeys(plan) && r.prefix != "" {
+				return nil, command.NotFound("neither the backup nor the store has keys %s", which(plan.Keys))
+			}
 			r.noteOmissions(plan.Backup)
-			return flags.run(ctx, env, plan, func(r backup.Result) any { return restoredOf(plan, r) })
+			run := restoreRun(env, r.planFlags, plan, "restore", describeBackup(plan))
+			run.args, run.sourceFlags = args, flagIf(r.asIs, asIs)
+			return run.run(ctx)
 		}
 	},
 }
 
 // restoring is one restore.
 type restoring struct {
+	planFlags
 	env          *command.Env
-	flags        planFlags
 	file, prefix string
-}
-
-// line returns the command with another prefix, or without one.
-func (r restoring) line(prefix string) string {
-	return fileLine(r.env, "restore", r.file, prefix, r.flags.words())
+	asIs         bool
 }
 
 // plan compares the backup with the keys of the cluster.
@@ -80,6 +82,9 @@ func (r restoring) plan(ctx context.Context) (*backup.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if endsInName(r.prefix) && !r.asIs {
+		return nil, r.refusePrefix(ctx, file)
+	}
 	saved := file.Head().Keys
 	keys := saved
 	if r.prefix != "" {
@@ -89,11 +94,29 @@ func (r restoring) plan(ctx context.Context) (*backup.Plan, error) {
 	if errors.Is(err, backup.ErrNotCovered) {
 		err = command.Misuse("the backup has only the keys %s, so it does not cover %s",
 			which(saved), syntax.Quote(r.prefix))
-		r.flags = planFlags{dryRun: true} // these are not the keys that the user has asked for
-		return nil, kverr.Advise(err, "`"+r.line("")+"` shows what a restore of those would change.")
+		line := fileLine(r.env, "restore", r.file, "", []string{"-dry-run"}) // the user has not asked for these keys
+		return nil, kverr.Advise(err, "`"+line+"` shows what a restore of those would change.")
 	}
 	return plan, err
 }
+
+// refusePrefix refuses a prefix that ends within a name. The keys of the backup tell which separator is missing.
+func (r restoring) refusePrefix(ctx context.Context, file *backup.Reader) error {
+	longer := make(map[string]bool)
+	for k, err := range file.Keys() {
+		if err == nil && len(k.Key) > len(r.prefix) && strings.HasPrefix(k.Key, r.prefix) {
+			longer[k.Key[:len(r.prefix)+1]] = true
+		}
+	}
+	inStore := storeHas(ctx, r.env, 0)
+	hasKeys := func(prefix string) bool { return longer[prefix] || inStore(prefix) }
+	line := func(prefix string) string { return fileLine(r.env, "restore", r.file, prefix, r.words()) }
+	return refusePrefix(r.prefix, coversOthers(r.prefix), hasKeys, line)
+}
+
+// hasNoKeys reports whether neither the source of a plan nor the store has a key in its range. Such a plan has no file
+// to close.
+func hasNoKeys(p *backup.Plan) bool { return p.Count+p.Delete+p.Leased == 0 }
 
 // noteOmissions says what a restore does not bring back.
 func (r restoring) noteOmissions(b backup.Summary) {
@@ -120,19 +143,9 @@ func (f *firstBytes) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// summary says what a restore, a revert or an import changes.
-func summary(p *backup.Plan) string {
-	b, within := p.Backup, ""
-	if p.IsImport() {
-		return fmt.Sprintf("%s to add, %d to change, %d to delete, %d unchanged, %d skipped because of a lease.",
-			words.Count(p.Added, "key"), p.Put-p.Added, p.Delete, p.Same, p.Leased)
-	}
-	changes := fmt.Sprintf(" %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
-		words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased)
-	if p.IsRevert() {
-		return fmt.Sprintf("Back to revision %d:", b.Revision) + changes
-	}
-	count := b.Count
+// describeBackup says what the backup of a plan has.
+func describeBackup(p *backup.Plan) string {
+	b, count, within := p.Backup, p.Backup.Count, ""
 	if p.Keys != b.Keys {
 		count, within = p.Count, " with the prefix "+syntax.Quote(p.Keys.From)
 	}
@@ -144,7 +157,19 @@ func summary(p *backup.Plan) string {
 	if p.Expired > 0 {
 		text += fmt.Sprintf(" %s expired since.", words.Count(p.Expired, "key"))
 	}
-	return text + changes
+	return text
+}
+
+// restoreRun returns the run of a plan that brings old keys back. source begins its summary.
+func restoreRun(env *command.Env, flags planFlags, p *backup.Plan, verb, source string) *planRun {
+	return &planRun{
+		planFlags: flags, env: env, plan: p, verb: verb, asks: true, tellsUndo: true,
+		written: []client.Range{p.Keys}, reviewed: []client.Range{p.Keys},
+		summary: fmt.Sprintf("%s %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
+			source, words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased),
+		preview: func(r review) any { return previewOf(r, differenceOf, nil) },
+		answer:  func(r backup.Result) any { return restoredOf(p, r) },
+	}
 }
 
 // difference is a key that a restore changes.
@@ -152,23 +177,20 @@ type difference struct {
 	Change   print.State `json:"change" csv:"1"`
 	Key      print.Bytes `json:"key" csv:"2"`
 	Value    print.Bytes `json:"value" csv:"3" print:"null"`
-	Revision uint64      `json:"mod_revision" csv:"4" print:"null" head:"-"` // of the key in the cluster
+	Revision uint64      `json:"mod_revision" csv:"4" print:"null"` // of the key in the cluster
+	reviewed
 }
 
-// differences yields what a plan changes, and closes it.
-func differences(p *backup.Plan) iter.Seq2[difference, error] {
-	return func(yield func(difference, error) bool) {
-		defer p.Close()
-		for d, err := range p.All() {
-			next := difference{typePut, print.Bytes(d.Key), d.Value, d.ModRevision}
-			if d.Kind == backup.Delete {
-				next.Change, next.Value = typeDelete, nil
-			}
-			if !yield(next, err) || err != nil {
-				return
-			}
-		}
+func differenceOf(d backup.Difference, common reviewed) difference {
+	if d.Kind == backup.Delete {
+		return difference{typeDelete, print.Bytes(d.Key), nil, d.ModRevision, common}
 	}
+	return difference{typePut, print.Bytes(d.Key), d.Value, d.ModRevision, common}
+}
+
+// AppendLine implements print.Liner.
+func (d difference) AppendLine(line []byte, word print.AppendWord) []byte {
+	return d.appendPlain(line, word, d.Change, d.Key, d.Value)
 }
 
 // restored is the answer to a restore, or to a revert of several keys.
@@ -181,12 +203,13 @@ type restored struct {
 	timed
 	Expired uint64 `json:"expired"` // keys of the backup
 	Locks   uint64 `json:"locks"`   // keys of locks and elections in the whole backup
+	planned
 }
 
 func restoredOf(plan *backup.Plan, r backup.Result) restored {
 	return restored{
 		Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header), Unchanged: plan.Same,
-		Skipped: plan.Leased, Expired: plan.Expired + r.Expired, Locks: plan.Backup.Locks,
+		Skipped: plan.Leased, Expired: plan.Expired + r.Expired, Locks: plan.Backup.Locks, planned: plannedOf(plan),
 	}
 }
 
@@ -197,5 +220,5 @@ func (r restored) Text() string {
 	if r.Expired > 0 {
 		text += fmt.Sprintf("  %d expired", r.Expired)
 	}
-	return r.text(text)
+	return r.text(text + r.remark())
 }

@@ -15,17 +15,22 @@ import (
 var revert = &command.Command{
 	Name: "revert", Args: "KEY REV", Help: "Put a key, or all keys with a prefix, back as they were.", Writes: true,
 	More: "REV is a revision, as `history` shows it, and not a version. If the key did not exist at that revision,\n" +
-		"it is deleted; a person is asked first. You can revert this change, too. The key gets the lease that it\n" +
-		"had then. If that lease has ended, or the key belongs to a lock or an election, nothing changes.\n" +
-		"A revision that is older than the history works only if `history KEY` still lists it.\n\n" +
+		"it is deleted; a person is asked first. You can revert this change, too. The key returns to the lease that\n" +
+		"it had then, or gets the time that its TTL has left. If it has expired, or belongs to a lock or an\n" +
+		"election, nothing changes. A revision that is older than the history works only if `history KEY` still\n" +
+		"lists it.\n\n" +
 		"With -prefix, it works as `restore` does: it asks first, puts the keys that differ, and deletes newer\n" +
-		"keys unless they have a lease.\n\n" + timeForms,
-	Example:      "revert greeting 12",
-	MoreExamples: []string{"revert user/ 12 -prefix -dry-run", "revert user/ 1s -prefix -y"},
-	Translate:    rangeForKey(2),
+		"keys unless they have a lease.\n" + planRules + "\n\n" + timeForms,
+	Example: "revert greeting 12",
+	MoreExamples: []string{
+		"revert user/ 12 -prefix -dry-run -prev -exit-code", "revert user/ 1s -prefix -y",
+		"revert user 12 -prefix -as-is -if-rev 12",
+	},
+	Translate: rangeForKey(2),
 	New: func(f *flag.FlagSet) command.Run {
-		var flags planFlags
-		flags.define(f)
+		var r reverting
+		r.define(f, true)
+		defineAsIs(f, &r.asIs)
 		prefix := f.Bool("prefix", false, "revert all keys that begin with KEY")
 		rangeOf := rangeFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -33,43 +38,70 @@ var revert = &command.Command{
 			switch {
 			case err != nil:
 				return nil, err
-			case !*prefix && flags.dryRun:
+			case !*prefix && r.dryRun:
 				line := command.PasteLine(env.LineStart, []string{"compare", args[0]}, []string{"-rev", args[1]})
 				return nil, kverr.Advise(command.Misuse("-dry-run needs -prefix"),
 					"`"+line+"` shows how one key has changed.")
+			case !*prefix && command.Given(f, "exit-code", "prev", "if-rev", "as-is"):
+				return nil, command.Misuse("of the flags, only -y works without -prefix")
 			case !*prefix:
-				return revertKey(ctx, env, args[0], to, flags.yes)
+				return revertKey(ctx, env, args[0], to, r.yes)
 			}
-			keys, err := rangeOf(args[0])
-			if err != nil {
+			if r.keys, err = rangeOf(args[0]); err != nil {
 				return nil, err
 			}
-			return revertRange(ctx, env, keys, to, flags)
+			return r.run(ctx, env, to)
 		}
 	},
 }
 
-// revertRange puts the keys of a range back.
-func revertRange(ctx context.Context, env *command.Env, keys client.Range, to when, flags planFlags) (any, error) {
-	if !flags.yes && !flags.dryRun {
-		if err := checkAsked(env, keys, "revert"); err != nil {
-			return nil, err
-		}
+// reverting is the revert of a range.
+type reverting struct {
+	planFlags
+	keys client.Range
+	asIs bool
+}
+
+// words returns the arguments and flags that stand for a range and a revision.
+func (r reverting) words(keys client.Range, revision uint64) (args, flags []string) {
+	if keys != client.Prefix(keys.From) {
+		return []string{fmt.Sprint(revision)}, rangeWords(keys)
+	}
+	return []string{keys.From, fmt.Sprint(revision)}, append([]string{"-prefix"}, flagIf(r.asIs, asIs)...)
+}
+
+// run puts the keys of the range back.
+func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, error) {
+	keys, err := r.keys, r.check()
+	if err == nil && !r.yes && !r.dryRun {
+		err = checkAsked(env, keys, "revert")
+	}
+	if err != nil {
+		return nil, err
 	}
 	revision, err := to.announce(ctx, env)
 	if err != nil {
 		return nil, err
+	}
+	if keys == client.Prefix(keys.From) && endsInName(keys.From) && !r.asIs {
+		line := func(prefix string) string {
+			args, flags := r.words(client.Prefix(prefix), revision)
+			return commandLine(env, append([]string{"revert"}, args...), append(flags, r.planFlags.words()...))
+		}
+		return nil, refusePrefix(keys.From, coversOthers(keys.From), storeHas(ctx, env, revision), line)
 	}
 	plan, err := backup.NewRevertPlan(ctx, env.Client, keys, revision, progress(env, "compared"))
 	env.Progress("")
 	if err != nil {
 		return nil, explainDenied(ctx, env, err)
 	}
-	if plan.Count+plan.Delete+plan.Leased == 0 && keys.From != "" {
-		_ = plan.Close() // it has no file
+	if hasNoKeys(plan) && keys.From != "" {
 		return nil, command.NotFound("there are no keys %s, neither now nor at revision %d", which(keys), revision)
 	}
-	return flags.run(ctx, env, plan, func(r backup.Result) any { return restoredOf(plan, r) })
+	run := restoreRun(env, r.planFlags, plan, "revert", fmt.Sprintf("Back to revision %d:", revision))
+	run.args, run.sourceFlags = r.words(keys, revision)
+	run.rescue = &rescue{keys: keys, revision: revision}
+	return run.run(ctx)
 }
 
 // revertKey puts one key back.

@@ -13,17 +13,22 @@ import (
 	"kv/repl/command"
 )
 
-// refuseEndedLease returns the error of a revert to a version whose lease has ended. It shows a put that keeps the key
-// from becoming permanent: with the lease that the key has now, or else with a new time to live.
+// refuseEndedLease returns the error of a revert to a version whose lease has ended.
 func refuseEndedLease(ctx context.Context, env *command.Env, key string, revision uint64, cause error) error {
 	refusal := command.Misuse("%s, so nothing was reverted", kverr.From(cause).Text)
+	return kverr.Advise(refusal, howToPutAgain(ctx, env, key, revision))
+}
+
+// howToPutAgain shows a put of an old version whose lease has ended. That put keeps the key from becoming permanent: it
+// has the lease that the key has now, or else a new time to live.
+func howToPutAgain(ctx context.Context, env *command.Env, key string, revision uint64) string {
 	then, err := env.Client.Get(ctx, key, client.AtRevision(revision))
 	if errors.Is(err, client.ErrCompacted) { // then the version is that of the state right before the history
 		revision = kverr.From(err).Revision - 1
 		then, err = env.Client.Get(ctx, key, client.AtRevision(revision))
 	}
 	if err != nil || then.KV == nil {
-		return kverr.Advise(refusal, "`history` shows the old value, and `put` with -ttl writes it again.")
+		return "`history` shows the old value, and `put` with -ttl writes it again."
 	}
 	how, flags := "for an hour", []string{"-ttl", "1h"}
 	if now, err := env.Client.Get(ctx, key); err == nil && now.KV != nil && now.KV.Lease != 0 {
@@ -40,5 +45,5 @@ func refuseEndedLease(ctx context.Context, env *command.Env, key string, revisio
 				command.PasteLine("", []string{"put", key}, flags) + " $old"
 		}
 	}
-	return kverr.Advise(refusal, fmt.Sprintf("To write the old value %s: `%s`", how, line))
+	return fmt.Sprintf("To write the old value %s: `%s`", how, line)
 }

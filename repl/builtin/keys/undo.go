@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/words"
+	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/session"
 )
@@ -23,53 +26,94 @@ const compactionWait = 500 * time.Millisecond
 
 // undoCheck is what is known about the undo of a plan before the plan runs.
 type undoCheck struct {
-	plan *backup.Plan
+	*planRun
 	// isTooLarge: the plan has several transactions, and more changes than the history holds.
 	isTooLarge bool
 }
 
 // checkUndo warns at once if a plan replaces or deletes keys that the history may not keep. The warning is no question,
 // so scripts go on.
-func checkUndo(ctx context.Context, env *command.Env, p *backup.Plan, losesKeys bool) undoCheck {
+func checkUndo(ctx context.Context, r *planRun) undoCheck {
+	p := r.plan
 	if p.Atomic() { // the history keeps its newest revision, however large that is
-		return undoCheck{plan: p}
+		return undoCheck{planRun: r}
 	}
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()
-	s, err := env.Client.Status(ctx, p.Present.Member)
-	check := undoCheck{plan: p, isTooLarge: err == nil && !p.FitsHistory(s)}
-	if check.isTooLarge && losesKeys {
-		env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
+	s, err := r.env.Client.Status(ctx, p.Present.Member)
+	check := undoCheck{r, err == nil && !p.FitsHistory(s)}
+	if losesKeys := p.Changes() > p.Added || len(r.written) > 1; check.isTooLarge && losesKeys {
+		r.env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
 			"If you may need the present keys, make a backup first.")
 	}
 	return check
 }
 
-// isGone is called after the plan has run or was interrupted. It reports whether a member has said that the keys from
-// before the plan are compacted. It reports false if the member does not name the limits of its history.
-func (u undoCheck) isGone(ctx context.Context, env *command.Env) bool {
+// isGone is called after a plan of several transactions has run or was interrupted. It reports whether a member has
+// said that the keys from before the plan are compacted.
+func (u undoCheck) isGone(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), compactionWait)
 	defer cancel()
 	for {
-		s, err := env.Client.Status(ctx, u.plan.Present.Member)
-		if err != nil || s.MaxHistoryChanges == 0 {
-			return false
-		}
-		isGone := s.OldestRevision > u.plan.Present.Revision+1
-		if isGone || !u.isTooLarge {
-			return isGone
+		_, err := countKeys(ctx, u.env, u.written[0], read{revision: u.plan.Present.Revision})
+		if err != nil || !u.isTooLarge {
+			return errors.Is(err, client.ErrCompacted)
 		}
 		time.Sleep(compactionWait / 10)
 	}
 }
 
-// noteOverwritten says how to undo a plan that has overwritten values, and has changed keys in these ranges.
-func (u undoCheck) noteOverwritten(ctx context.Context, env *command.Env, changed ...client.Range) {
-	if u.isGone(ctx, env) {
-		env.Note("The history no longer has the overwritten values.")
+// revisionJump is how far a restore at least advances a cluster that never had a key, if it does. That compacts all
+// earlier revisions; see client.AdvanceRevision.
+const revisionJump = 1_000_000_000_000
+
+// note says how to undo a plan, also one that stopped on the way.
+func (u undoCheck) note(ctx context.Context, r backup.Result) {
+	if r.Put+r.Delete == 0 {
 		return
 	}
-	env.Note("%s", undo(env, u.plan.Present.Revision, changed...))
+	p, before := u.plan, u.plan.Present.Revision
+	if r.Transaction != 0 { // the undo then spares the writes that came while a person read the question
+		before = r.Transaction - 1
+	}
+	var how string
+	switch {
+	case r.Revision >= p.Present.Revision+revisionJump:
+		how = "The cluster had no keys before."
+	case !p.Atomic() && u.isGone(ctx):
+		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."
+	default:
+		how = undo(u.env, before, u.written...)
+		if p.AddedLeased > 0 { // a revert spares newer keys with a lease
+			how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
+		}
+		if p.Detached > 0 {
+			how += beyondUndo(ctx, u.env)
+		}
+	}
+	if !u.asks {
+		u.env.Note("%s", how)
+		return
+	}
+	u.env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
+}
+
+// noteDeleted says how to get back the keys of a range that the write with a revision has deleted.
+func noteDeleted(ctx context.Context, env *command.Env, n uint64, keys client.Range, revision uint64) {
+	if n > 0 {
+		env.Note("Deleted %s. %s", words.Count(n, "key"), undo(env, revision-1, keys)+beyondUndo(ctx, env))
+	}
+}
+
+// beyondUndo says, after a space, which keys an undo cannot bring back in this cluster. It is "" if there are none.
+func beyondUndo(ctx context.Context, env *command.Env) string {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	s, err := env.Client.Status(ctx, "")
+	if err != nil || s.ClusterVersion >= kvv1.Version6 || env.Client.IsEtcd(ctx) {
+		return ""
+	}
+	return " Below cluster version 6, it cannot bring back keys that were put with -ttl."
 }
 
 // undo says how to bring the keys of some ranges back to a revision.
@@ -88,6 +132,7 @@ func undo(env *command.Env, revision uint64, ranges ...client.Range) string {
 			}
 		case client.Prefix(keys.From):
 			warning = " That also undoes all later writes under this prefix."
+			flags = append(flags, flagIf(endsInName(keys.From), asIs)...)
 		default:
 			warning = " That also undoes all later writes in this range."
 			line, flags = slices.Delete(line, 1, 2), rangeWords(keys)

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"strings"
 
 	"kv/client"
 	"kv/client/backup"
@@ -17,11 +16,9 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	assessment "kv/repl/condition"
-	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
-// This file has what backup shares with export, and restore with import.
+// This file has what backup shares with export.
 
 // progress returns a function that shows how many keys a step has done.
 func progress(env *command.Env, done string) func(keys uint64) {
@@ -95,64 +92,4 @@ func writeFile(env *command.Env, name string, force bool, write func(io.Writer) 
 		err = fmt.Errorf("%w; -force replaces it", err)
 	}
 	return err
-}
-
-// verbs returns the words for what a plan does.
-func verbs(p *backup.Plan) (present, past string) {
-	switch {
-	case p.IsImport():
-		return "import", "imported"
-	case p.IsRevert():
-		return "revert", "reverted"
-	}
-	return "restore", "restored"
-}
-
-// apply executes a plan.
-func apply(ctx context.Context, env *command.Env, p *backup.Plan) (backup.Result, error) {
-	defer env.Progress("")
-	c := env.Client
-	if p.Changes() > 0 {
-		c = unrecorded(env, p.Keys)
-	}
-	r, err := p.Apply(ctx, backup.Of(c), func(r backup.Result) { env.Progress(howFar(p, r)) })
-	if r.NotAdvanced != nil {
-		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. "+
-			"Restart the clients of the old cluster, whose watches and expected revisions are no longer valid.",
-			p.Backup.Revision, r.NotAdvanced)
-	}
-	return r, incomplete(p, r, err)
-}
-
-// howFar says how much of a plan is done.
-func howFar(p *backup.Plan, r backup.Result) string {
-	_, past := verbs(p)
-	return fmt.Sprintf("%d of %s %s", r.Put+r.Delete, words.Count(p.Changes(), "key"), past)
-}
-
-// incomplete returns the error of a plan that was not executed as a whole.
-func incomplete(p *backup.Plan, r backup.Result, err error) error {
-	verb, _ := verbs(p)
-	if err == nil && r.Changed > 0 {
-		err = fmt.Errorf("other clients changed %s during the %s, such as %s",
-			words.Count(r.Changed, "key"), verb, syntax.Quote(r.Named[0]))
-	}
-	if err == nil || (r.Done() == 0 && r.Unknown == 0) {
-		return err
-	}
-	done := howFar(p, r)
-	if r.Unknown > 0 {
-		done += fmt.Sprintf(", %d unknown", r.Unknown)
-	}
-	return partly(err, done, verb)
-}
-
-// partly returns the error of a command that stopped between two writes. done says how far it came.
-func partly(err error, done, verb string) error {
-	next := fmt.Sprintf("Run the command again to %s the others.", verb)
-	if print.IsLasting(err) {
-		next = strings.TrimSpace(fmt.Sprintf("%s Once the cause is removed, the same command can %s the others.",
-			print.Describe(err).Advice, verb))
-	}
-	return &command.PartialError{Err: err, Done: done + ". " + next}
 }

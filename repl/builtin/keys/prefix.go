@@ -1,0 +1,71 @@
+package keys
+
+import (
+	"context"
+	"flag"
+	"slices"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"kv/client"
+	"kv/proto/kverr"
+	"kv/repl/command"
+	"kv/repl/syntax"
+)
+
+// This file makes sure that the prefix of `import`, `export`, `restore` or `revert` is what the user has meant.
+
+// asIs is the flag that allows a prefix which ends within a name.
+const asIs = "-as-is"
+
+func defineAsIs(f *flag.FlagSet, to *bool) {
+	f.BoolVar(to, asIs[1:], false, "allow a prefix that ends within a name, such as app for app/ and app2/")
+}
+
+// endsInName reports whether a key ends with a letter or a digit, and so with no separator.
+func endsInName(key string) bool {
+	last, _ := utf8.DecodeLastRuneInString(key)
+	return isOfName(last)
+}
+
+func isOfName(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Digit, unicode.Mark) }
+
+// separators are those that a refusal may offer, the likeliest first.
+var separators = []string{"/", ":", "_", ".", "-"}
+
+// refusePrefix returns the error for a prefix that ends within a name. hasKeys reports whether there are keys with a
+// longer prefix, and line returns the command with that prefix.
+func refusePrefix(prefix, why string, hasKeys func(prefix string) bool, line func(prefix string) string) error {
+	i := max(slices.IndexFunc(separators, func(s string) bool { return hasKeys(prefix + s) }), 0)
+	err := command.Misuse("PREFIX must end with a separator such as %s, because %s", separators[i], why)
+	return kverr.Advise(err, "Write `"+line(prefix+separators[i])+"`. If you mean "+syntax.Quote(prefix)+", add "+asIs+".")
+}
+
+// coversOthers is the reason for refusePrefix, for a command that reads or deletes all keys with a prefix.
+func coversOthers(prefix string) string {
+	return syntax.Quote(prefix) + " also covers keys such as " + syntax.Quote(prefix+"2/x")
+}
+
+// storeHas returns a function that reports whether the store has keys with a prefix: now, or at a revision.
+func storeHas(ctx context.Context, env *command.Env, revision uint64) func(prefix string) bool {
+	deadline := time.Now().Add(countWait)
+	return func(prefix string) bool {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		return slices.ContainsFunc(slices.Compact([]uint64{0, revision}), func(at uint64) bool {
+			found, err := countKeys(ctx, env, client.Prefix(prefix), read{revision: at})
+			return err == nil && found.Count > 0
+		})
+	}
+}
+
+// refuseEmptyPrefix returns the error for a PREFIX that is given, but empty, as it is after a variable that is not set.
+// dryRun is the line that shows what the command would do to all keys, or "".
+func refuseEmptyPrefix(verb, dryRun string) error {
+	advice := "To " + verb + " without a prefix, leave PREFIX out."
+	if dryRun != "" {
+		advice += " `" + dryRun + "` shows what that would change."
+	}
+	return kverr.Advise(command.Misuse("PREFIX is empty"), advice)
+}

@@ -12,6 +12,9 @@ import (
 )
 
 // Difference is a key that was written or deleted after a revision. It may have got its old value back meanwhile.
+//
+// The option By and DifferencesOf select some of the changes. The revision is then the one before the key's last run of
+// selected changes.
 type Difference struct {
 	// Before is the key as it was at that revision; nil if it did not exist.
 	Before *KeyValue
@@ -22,6 +25,10 @@ type Difference struct {
 	Detached *Change
 	// WasPermanent: one of the versions from Before to Last has no lease.
 	WasPermanent bool
+	// Selected is the last selected change. It is Last unless others have followed. Overwritten: one of those others is
+	// not the end of a lease.
+	Selected    Change
+	Overwritten bool
 }
 
 // Now returns the key as it is; nil if it does not exist.
@@ -36,6 +43,9 @@ func (d Difference) Now() *KeyValue {
 // at the revision in the Header. It is for one goroutine, except for Close. Iterate it to the end, or close it.
 type Differences struct {
 	Header
+	// Count is the number of differences, and the others are the sizes of their keys and of the values in Before. They
+	// are set only by DifferencesOf.
+	Count, KeyBytes, ValueBytes uint64
 
 	all       iter.Seq2[Difference, error]
 	unchanged uint64
@@ -48,23 +58,44 @@ type Differences struct {
 // Below cluster version 6, and on etcd, it compares two listings of the range instead. It then misses a key that was
 // created and deleted again, and knows neither the revision nor the author of a deletion.
 //
-// Errors: those of List with AtRevision.
-func (c *Client) Differences(ctx context.Context, keys Range, after uint64) (*Differences, error) {
+// The option is By, which needs cluster version 6. Errors: those of List with AtRevision.
+func (c *Client) Differences(ctx context.Context, keys Range, after uint64, opts ...ReadOption) (*Differences, error) {
+	o, err := apply("Differences", opts)
+	if err != nil {
+		return nil, err
+	}
 	if after == 0 {
 		return nil, ErrInvalid.Withf("the revision must not be 0")
 	}
-	d, err := c.askDifferences(ctx, &kvv1.DifferencesRequest{Range: keys.proto(), After: after})
-	if errors.Is(err, ErrUpgrading) || errors.Is(err, ErrUnsupported) {
+	d, err := c.askDifferences(ctx, &kvv1.DifferencesRequest{Range: keys.proto(), After: after, Author: o.author})
+	if o.author == "" && (errors.Is(err, ErrUpgrading) || errors.Is(err, ErrUnsupported)) {
 		return c.compareListings(ctx, keys, after)
 	}
 	return d, err
+}
+
+// DifferencesOf is Differences for the keys that one revision has changed; backup.NewUndoPlan takes them back. The
+// caller must be allowed to read and write them all. The option is CountOnly.
+//
+// Errors: ErrCompacted unless the history has all changes of the revision, ErrUpgrading below cluster version 6,
+// ErrUnsupported on etcd, and those of Differences.
+func (c *Client) DifferencesOf(ctx context.Context, revision uint64, opts ...ReadOption) (*Differences, error) {
+	o, err := apply("DifferencesOf", opts)
+	if err != nil {
+		return nil, err
+	}
+	if revision <= 1 {
+		return nil, ErrInvalid.Withf("the first change of a store has revision 2")
+	}
+	req := &kvv1.DifferencesRequest{Range: new(kvv1.Range), After: revision - 1, NextOnly: true, CountOnly: o.countOnly}
+	return c.askDifferences(ctx, req)
 }
 
 // All yields the differences in the order of their keys. It can be used once. After an error, which comes last and
 // with a zero Difference, some are missing.
 func (d *Differences) All() iter.Seq2[Difference, error] { return d.all }
 
-// Unchanged returns, after All has ended, how many other keys the range has.
+// Unchanged returns, after All has ended, how many other keys the range has. It is 0 if some changes are selected.
 func (d *Differences) Unchanged() uint64 { return d.unchanged }
 
 // Close ends the reading. It may be called at any time, from any goroutine and repeatedly.
@@ -95,11 +126,20 @@ func (c *Client) askDifferences(ctx context.Context, req *kvv1.DifferencesReques
 			}
 		}
 	}
-	return &Differences{headerOf(p.header), all, p.stream.First.GetUnchanged(), p.close}, nil
+	first := p.stream.First
+	d := &Differences{Header: headerOf(p.header), all: all, unchanged: first.GetUnchanged(), close: p.close}
+	if req.GetNextOnly() {
+		d.Count, d.KeyBytes, d.ValueBytes = first.GetChanged(), first.GetKeyBytes(), first.GetValueBytes()
+	}
+	return d, nil
 }
 
 func differenceOf(m *kvv1.Difference) Difference {
 	d := Difference{Before: maybeKeyValue(m.GetBefore()), Last: changeOf(m.GetLast()), WasPermanent: m.GetWasPermanent()}
+	d.Selected, d.Overwritten = d.Last, m.GetOverwritten()
+	if m.GetSelected() != nil {
+		d.Selected = changeOf(m.GetSelected())
+	}
 	if m.GetDetached() != nil {
 		d.Detached = new(changeOf(m.GetDetached()))
 	}
@@ -161,9 +201,11 @@ func differenceBetween(before, now *KeyValue) Difference {
 	d := Difference{Before: before, WasPermanent: before != nil && before.Lease == 0}
 	if now == nil {
 		d.Last = Change{Deleted: true, KV: KeyValue{Key: before.Key}}
+		d.Selected = d.Last
 		return d
 	}
 	d.Last.KV, d.WasPermanent = *now, d.WasPermanent || now.Lease == 0
+	d.Selected = d.Last
 	wasOverwritten := before != nil && before.CreateRevision == now.CreateRevision
 	if wasOverwritten && before.Lease != 0 && before.Lease != now.Lease {
 		d.Detached = &Change{KV: *now}

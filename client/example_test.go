@@ -234,6 +234,38 @@ func ExampleClient_Differences() {
 	// differences/color was blue, and is red
 }
 
+// The newest revision of a folder, and what it has overwritten. backup.NewUndoPlan would take it back.
+func ExampleClient_RangeHistory() {
+	c, ctx, done := exampleClient()
+	defer done()
+	for _, price := range []string{"3", "30"} {
+		if _, err := c.Put(ctx, "prices/tea", []byte(price)); err != nil {
+			log.Fatal(err)
+		}
+	}
+	history, err := c.RangeHistory(ctx, client.Prefix("prices/"), client.Limit(1))
+	if err != nil {
+		log.Fatal(err)
+	}
+	for change, err := range history.All() {
+		if err != nil {
+			log.Fatal(err)
+		}
+		changed, err := c.DifferencesOf(ctx, change.KV.ModRevision)
+		if err != nil {
+			log.Fatal(err)
+		}
+		for d, err := range changed.All() {
+			if err != nil {
+				log.Fatal(err)
+			}
+			fmt.Printf("%s became %s, and was %s\n", change.KV.Key, change.KV.Value, d.Before.Value)
+		}
+	}
+	// Output:
+	// prices/tea became 30, and was 3
+}
+
 func ExampleClient_History() {
 	c, ctx, done := exampleClient()
 	defer done()

@@ -23,6 +23,10 @@ var honored = map[string][]string{
 	"List":        append([]string{"Stale", "At", "Within"}, listOptions...),
 	"OpList":      listOptions,
 
+	"RangeHistory":  {"After", "By", "Limit", "KeysOnly"},
+	"Differences":   {"By"},
+	"DifferencesOf": {"CountOnly"},
+
 	"Watch": {
 		"FromRevision", "WatchPrev", "WatchKeysOnly", "WithoutPuts", "WithoutDeletes", "Progress", "WatchStale",
 		"WatchAt",

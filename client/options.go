@@ -161,6 +161,8 @@ type readConfig struct {
 	sortBy    SortBy
 	within    optional[Range]
 	at        string
+	author    string
+	after     uint64
 
 	modified, created [2]uint64 // the first and the last revision
 }
@@ -185,8 +187,8 @@ func At(member string) ReadOption {
 	return func(r *readConfig) { set(&r.given, "At", &r.at, member) }
 }
 
-// Limit bounds the number of keys in a List, or of versions in a History. Without it, or with 0,
-// there is no limit.
+// Limit bounds the number of keys in a List, of versions in a History, or of revisions in a RangeHistory. Without it,
+// or with 0, there is no limit.
 func Limit(n int) ReadOption {
 	return func(r *readConfig) {
 		if n < 0 {
@@ -196,7 +198,7 @@ func Limit(n int) ReadOption {
 	}
 }
 
-// KeysOnly leaves the values out of a List. etcd 3.7 and later leave out the leases, too.
+// KeysOnly leaves the values out of a List or a RangeHistory. etcd 3.7 and later leave out the leases, too.
 func KeysOnly() ReadOption {
 	return func(r *readConfig) { set(&r.given, "KeysOnly", &r.keysOnly, true) }
 }
@@ -241,6 +243,17 @@ func Sorted(by SortBy) ReadOption {
 // Within lists the keys of a range. The prefix of the List must be empty.
 func Within(keys Range) ReadOption {
 	return func(r *readConfig) { set(&r.given, "Within", &r.within, optional[Range]{keys, true}) }
+}
+
+// By selects the changes that a user has made, in a RangeHistory or in Differences. It fails with ErrNotSecured in an
+// open cluster.
+func By(user string) ReadOption {
+	return func(r *readConfig) { set(&r.given, "By", &r.author, user) }
+}
+
+// After leaves the changes up to a revision out of a RangeHistory.
+func After(revision uint64) ReadOption {
+	return func(r *readConfig) { set(&r.given, "After", &r.after, revision) }
 }
 
 type watchConfig struct {

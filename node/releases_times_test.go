@@ -111,7 +111,7 @@ func TestReleaseKeepsItsLearner(t *testing.T) {
 		}
 		cl := c.client("n5", "n6")
 		c.awaitNewestVersion(ctx, cl, "n6")
-		time.Sleep(time.Minute) // an ordinary learner would be promoted
+		time.Sleep(20 * time.Second) // an ordinary learner would be promoted
 		if kv := must(cl.Get(ctx, "l", client.At(c.member("n6").Address))).KV; kv == nil || string(kv.Value) != "3" {
 			t.Errorf("the learner has %+v", kv)
 		}

@@ -123,9 +123,6 @@ var shellHints = map[string]string{
 	"man COMMAND": "write `help COMMAND`",
 	"sleep TIME":  "to wait for something, write `expect COMMAND within TIME`",
 	"record":      "kv does not record scripts; the lines that you typed are in ~/.local/state/kv/history",
-	"undo": "a cluster has no undo, but it keeps old values: `history KEY` lists them, " +
-		"`revert KEY REV` restores one, and `revert PREFIX 10m -prefix` a folder as it was ten minutes ago. " +
-		"In a lesson, `learn back` returns to the previous step",
 	"tutorial": "write `learn`",
 }
 

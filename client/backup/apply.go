@@ -35,6 +35,13 @@ const (
 func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Result, error) {
 	a := &apply{plan: p, store: newPatient(st), progress: progress, most: batchChanges}
 	a.result = Result{Header: p.Present, Missing: p.Missing, MissingKeys: slices.Clone(p.MissingKeys)}
+	if p.Overwritten > 0 && p.AllOrNothing {
+		return a.result, client.ErrConflict.Withf("%.100q was written since", p.OverwrittenBy[0].KV.Key)
+	}
+	a.result.Changed = p.Overwritten
+	for _, c := range p.OverwrittenBy {
+		a.result.Named = append(a.result.Named, c.KV.Key)
+	}
 	needsRoom, err := p.check(ctx, a.store)
 	if err == nil {
 		err = p.advance(ctx, a.store, &a.result)
@@ -81,7 +88,7 @@ func (a *apply) sendWhole(ctx context.Context) (rest iter.Seq2[spooled, error], 
 			b.changes = append(b.changes, c)
 		}
 	}
-	if p.AllOrNothing && (p.prunes || (p.move != nil && p.move.Prefix)) {
+	if p.AllOrNothing && ((p.prunes && !p.isPartial) || (p.move != nil && p.move.Prefix)) {
 		b.newest = p.Present.Revision
 	}
 	if a.execute(ctx, b) {

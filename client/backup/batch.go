@@ -136,12 +136,14 @@ func (p *Plan) txnOf(b *batch) client.Txn {
 	return t
 }
 
+// encodingBytes is about what a condition and an operation take beside their key and value.
+const encodingBytes = 28
+
 // bytesOf returns about the bytes of a change in a transaction, which has each key twice.
 func (p *Plan) bytesOf(c change) int {
-	const encoding = 28
-	size := 2*len(c.Key) + len(c.Value) + encoding
+	size := 2*len(c.Key) + len(c.Value) + encodingBytes
 	if p.move != nil {
-		size += 2*len(p.move.sourceOf(c.Key)) + encoding
+		size += 2*len(p.move.sourceOf(c.Key)) + encodingBytes
 	}
 	return size
 }
@@ -225,14 +227,14 @@ const (
 // nobody has written it since the comparison, and a move deletes a source only together with a target that has its value.
 func (p *Plan) reconsider(c change, now map[string]*client.KeyValue) (change, verdict) {
 	found := now[c.Key]
-	next := p.changeOf(pair{c.source, found})
+	next := p.changeOf(pair{source: c.source, found: found})
 	// The end of a lease is not the write of another client.
 	isUntouched := revisionOf(found) == c.ModRevision || (found == nil && c.PrevLease != 0)
 	if p.move != nil {
 		from := now[p.move.sourceOf(c.Key)]
 		switch {
 		case from != nil:
-			next = p.changeOf(pair{p.liveSource(c.Key, *from), found})
+			next = p.changeOf(pair{source: p.liveSource(c.Key, *from), found: found})
 		case next.Kind == Same || c.Kind == Same:
 			return next, isDone
 		case isUntouched:

@@ -29,6 +29,8 @@ const (
 	Expired
 	// Missing: the key cannot get its value, because its lease is gone and its expiry is not known.
 	Missing
+	// Overwritten: somebody has written the key after the changes that the plan takes back, so the key is left alone.
+	Overwritten
 )
 
 // Difference is the comparison of one key.
@@ -108,6 +110,8 @@ func sourcesOf(keys iter.Seq2[client.KeyValue, error]) iter.Seq2[source, error] 
 type pair struct {
 	source
 	found *client.KeyValue
+	// overwrite, unless it is nil, is a change of the key that the plan must not take back.
+	overwrite *client.Change
 }
 
 // pairUp pairs the keys of two sorted sequences.

@@ -60,6 +60,32 @@ func ExampleNewPlan() {
 	// 1 deleted at revision 3
 }
 
+// An undo takes back one revision, and leaves later writes alone.
+func ExampleNewUndoPlan() {
+	c, ctx, done := exampleClient()
+	defer done()
+	var revisions []uint64
+	for _, key := range []string{"mistake", "good"} {
+		r, err := c.Put(ctx, key, []byte("v"))
+		if err != nil {
+			log.Fatal(err)
+		}
+		revisions = append(revisions, r.Revision)
+	}
+	p, err := backup.NewUndoPlan(ctx, c, revisions[0], nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer p.Close()
+	r, err := p.Apply(ctx, backup.Of(c), nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("%d put, %d deleted\n", r.Put, r.Delete)
+	// Output:
+	// 0 put, 1 deleted
+}
+
 // exampleClient is a client of a node of its own, with what ends both.
 func exampleClient() (*client.Client, context.Context, func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -19,10 +19,11 @@ type Plan struct {
 	Keys client.Range
 	// Present has the revision of the cluster with which the source was compared.
 	Present client.Header
-	// Put, Delete, Same, Leased and Missing are the numbers of keys of each Kind.
-	Put, Delete, Same, Leased, Missing uint64
-	// MissingKeys are the first of the Missing keys.
-	MissingKeys []string
+	// Put, Delete, Same, Leased, Missing and Overwritten are the numbers of keys of each Kind.
+	Put, Delete, Same, Leased, Missing, Overwritten uint64
+	// MissingKeys are the first of the Missing keys. OverwrittenBy has the last change of the first Overwritten ones.
+	MissingKeys   []string
+	OverwrittenBy []client.Change
 	// Added is how many of the keys to put are not in the cluster, and AddedLeased how many of those get a lease.
 	Added, AddedLeased uint64
 	// Count is the number of keys that the source has in that range, and Expired how many of them have expired.
@@ -32,19 +33,22 @@ type Plan struct {
 
 	// AllOrNothing makes an Atomic plan fail with ErrConflict, and change nothing, if another client has changed one of
 	// the keys of the source since the comparison, or has created a key that the plan would have deleted or moved.
-	// Otherwise Apply leaves such keys alone, and does the rest. It is set for an import and a transfer.
+	// Any plan then fails if a key is Overwritten. Otherwise Apply leaves such keys alone, and does the rest. It is set
+	// for an import, a transfer and an undo.
 	AllOrNothing bool
 	// BeforeSplit, unless it is nil, is called before the first write of a plan that is not Atomic. If it returns an
 	// error, Apply changes nothing.
 	BeforeSplit func() error
 
 	name   sourceName
-	prunes bool      // the plan deletes the keys of its range that the source lacks
-	move   *Transfer // nil unless the plan deletes its source
-	unread []string  // sorted; see Record.Unread
-	leases leaseFinder
-	atomic bool
-	spool  spool // the changes, and the first keys that are the Same; see entryOf
+	prunes bool // the plan deletes keys that the source lacks
+	// isPartial: the source has only some keys of the range, so a key that another client creates there does not matter.
+	isPartial bool
+	move      *Transfer // nil unless the plan deletes its source
+	unread    []string  // sorted; see Record.Unread
+	leases    leaseFinder
+	atomic    bool
+	spool     spool // the changes, and the first keys that are the Same; see entryOf
 	sizes
 }
 
@@ -81,7 +85,7 @@ func (p *Plan) compare(ctx context.Context, st Store, all iter.Seq2[pair, error]
 			return err
 		}
 		if each.state != leaserule.Lacking || (p.prunes && each.found != nil) {
-			p.add(p.changeOf(each))
+			p.add(p.changeOf(each), each.overwrite)
 		}
 		compared++
 		if progress != nil && compared%progressEvery == 0 {
@@ -92,16 +96,22 @@ func (p *Plan) compare(ctx context.Context, st Store, all iter.Seq2[pair, error]
 	return nil
 }
 
-// add counts a compared key, and keeps what Apply needs of it.
-func (p *Plan) add(c change) {
+// add counts a compared key, and keeps what Apply needs of it. overwrite is that of its pair.
+func (p *Plan) add(c change, overwrite *client.Change) {
 	state := c.source.stateNow()
-	if state != leaserule.Lacking {
+	if state != leaserule.Lacking && state != leaserule.Uncreated {
 		p.Count++
 	}
 	if state == leaserule.Expired && c.Kind != Put && c.Kind != Same {
 		p.Expired++
 	}
 	switch {
+	case overwrite != nil && p.needsWrite(c):
+		if p.Overwritten++; p.Overwritten <= mostNamed {
+			p.OverwrittenBy = append(p.OverwrittenBy, *overwrite)
+		}
+	case c.Kind == Expired && state == leaserule.Uncreated:
+		p.Same++
 	case c.Kind == Leased:
 		p.Leased++
 	case c.Kind == Missing:

@@ -21,8 +21,8 @@ type Result struct {
 	Put, Delete uint64
 	// Expired is the number of keys to put that have expired since the comparison.
 	Expired uint64
-	// Changed is the number of keys that another client has changed since the comparison. They were
-	// not changed. Named are the first of them.
+	// Changed is the number of keys that another client has changed since the comparison, or that were Overwritten
+	// before it. They were not changed. Named are the first of them.
 	Changed uint64
 	Named   []string
 	// Missing and MissingKeys are those of the plan, and the keys whose lease has ended since without a known expiry.

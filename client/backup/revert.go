@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"kv/client"
@@ -20,22 +22,104 @@ func NewRevertPlan(
 	if err != nil {
 		return nil, err
 	}
-	defer since.Close()
-	p := &Plan{Keys: keys, Present: since.Header, name: pastSource, prunes: true, leases: newLeaseFinder(ctx, Of(c))}
-	p.Backup.Head = Head{ClusterID: since.ClusterID, Revision: revision, Keys: keys}
-	changed := func(yield func(pair, error) bool) {
-		for d, err := range since.All() {
-			if !yield(pair{p.pastSource(d), d.Now()}, err) {
-				return
-			}
-		}
-	}
-	if err := p.compare(ctx, Of(c), p.leases.verified(ctx, changed), progress); err != nil {
+	p := &Plan{Keys: keys}
+	if err := p.takeBack(ctx, c, since, revision, nil, progress); err != nil {
 		return nil, err
 	}
 	p.Count, p.Same = p.Count+since.Unchanged(), p.Same+since.Unchanged()
 	return p, nil
 }
+
+// NewUserRevertPlan is NewRevertPlan for the changes of one user. Each key goes back to its version before that user's
+// last run of changes, and a key that the user has created is deleted, even if it has a lease. A key that somebody else
+// has written afterwards is Overwritten, unless it has that version's value already.
+func NewUserRevertPlan(
+	ctx context.Context, c *client.Client, keys client.Range, revision uint64, user string, progress func(keys uint64),
+) (*Plan, error) {
+	if user == "" {
+		return nil, client.ErrInvalid.Withf("the name of the user is empty")
+	}
+	since, err := c.Differences(ctx, keys, revision, client.By(user))
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Keys: keys, isPartial: true}
+	if err := p.takeBack(ctx, c, since, revision, nil, progress); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// ErrNothingToUndo is the error of NewUndoPlan for a revision that has only ended leases, or changed locks and elections.
+var ErrNothingToUndo = errors.New("the revision has only ended leases or changed locks")
+
+// NewUndoPlan is NewUserRevertPlan for the changes of one revision. Its Keys reach from the first to the last of them.
+// It is AllOrNothing, so it fails if a key is Overwritten. Errors: ErrNothingToUndo, and those of client.DifferencesOf.
+func NewUndoPlan(ctx context.Context, c *client.Client, revision uint64, progress func(keys uint64)) (*Plan, error) {
+	changed, err := c.DifferencesOf(ctx, revision)
+	if err != nil {
+		return nil, err
+	}
+	p, hasData := &Plan{isPartial: true, AllOrNothing: true}, false
+	see := func(d client.Difference) {
+		made := d.Selected
+		p.Keys = client.Range{From: cmp.Or(p.Keys.From, made.KV.Key), To: made.KV.Key + "\x00"}
+		isOfLock := isLock(made.KV) || (d.Before != nil && isLock(*d.Before))
+		hasData = hasData || (!isOfLock && !hasEndedLease(made))
+	}
+	if err := p.takeBack(ctx, c, changed, revision-1, see, progress); err != nil {
+		return nil, err
+	}
+	if !hasData {
+		_ = p.Close() // the first error says why
+		return nil, ErrNothingToUndo
+	}
+	return p, nil
+}
+
+// UndoIsAtomic reports whether the caller could undo a revision in one transaction. It reads none of its keys. key is
+// any key that the caller may read.
+func UndoIsAtomic(ctx context.Context, c *client.Client, revision uint64, key string) bool {
+	changed, err := c.DifferencesOf(ctx, revision, client.CountOnly())
+	if err != nil {
+		return false
+	}
+	changed.Close()
+	p := &Plan{Put: changed.Count}
+	p.txnBytes, p.shortestKey = int(2*changed.KeyBytes+changed.ValueBytes+changed.Count*encodingBytes), key
+	return changed.Count > 0 && p.fitsTxn(ctx, Of(c))
+}
+
+// takeBack adds the changes that take some differences back to their versions at a revision or later. see, unless it is
+// nil, gets each difference.
+func (p *Plan) takeBack(
+	ctx context.Context, c *client.Client, all *client.Differences, revision uint64,
+	see func(client.Difference), progress func(keys uint64),
+) error {
+	defer all.Close()
+	p.Present, p.name, p.prunes, p.leases = all.Header, pastSource, true, newLeaseFinder(ctx, Of(c))
+	changed := func(yield func(pair, error) bool) {
+		for d, err := range all.All() {
+			next := pair{source: p.pastSource(d), found: d.Now()}
+			if d.Overwritten {
+				next.overwrite = &d.Last
+			}
+			if see != nil && err == nil {
+				see(d)
+			}
+			if !yield(next, err) {
+				return
+			}
+		}
+	}
+	err := p.compare(ctx, Of(c), p.leases.verified(ctx, changed), progress)
+	p.Backup.Head = Head{ClusterID: all.ClusterID, Revision: revision, Keys: p.Keys}
+	return err
+}
+
+// hasEndedLease reports whether a change is a deletion by the expiry or the revocation of a lease. Before cluster
+// version 6, only an expiry can be told, by its author.
+func hasEndedLease(c client.Change) bool { return c.LeaseEnded || c.KV.ModifiedBy == "(lease)" }
 
 // expiryDelay is how long a key may outlive its TTL without a renewal, while the leader ends its lease.
 const expiryDelay = time.Second
@@ -43,7 +127,10 @@ const expiryDelay = time.Second
 // pastSource returns a key as it was before a difference.
 func (p *Plan) pastSource(d client.Difference) source {
 	old, detached := d.Before, d.Detached
-	if old == nil {
+	switch {
+	case old == nil && p.isPartial:
+		return source{key: d.Last.KV.Key, state: leaserule.Uncreated}
+	case old == nil:
 		return source{key: d.Last.KV.Key}
 	}
 	s := source{key: old.Key, value: old.Value, lease: old.Lease}
@@ -52,7 +139,7 @@ func (p *Plan) pastSource(d client.Difference) source {
 		s.state = leaserule.Plain
 	case isLock(*old):
 		s.state = leaserule.SourceLock
-	case detached != nil && (detached.LeaseEnded || detached.KV.ModifiedBy == "(lease)"):
+	case detached != nil && hasEndedLease(*detached):
 		s.state = leaserule.Expired
 	case old.TTL == 0 && (old.Granted || detached == nil):
 		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.Expired

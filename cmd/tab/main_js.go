@@ -13,7 +13,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/command"
+	"kv/repl/builtin/keys"
 	"kv/repl/lessons"
 	"kv/repl/page"
 )
@@ -29,8 +29,8 @@ func main() {
 	c, err := client.Dial(cluster.Addresses(),
 		client.WithDialOptions(dialOption), client.WithConnectTimeout(2*time.Second))
 	must(err)
-	own := command.Group{Title: "Tab", Commands: []*command.Command{undo}}
-	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr, Programs: own}).Env
+	extendUndo(keys.Undo)
+	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr}).Env
 
 	done := strings.Fields(worker.Get("lessonsDone").String())
 	lessons.KeepDone(env.State, done, func(name string) { worker.Call("markDone", name) })

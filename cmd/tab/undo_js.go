@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"flag"
 	mathrand "math/rand/v2"
 	"sync"
 
@@ -11,17 +12,26 @@ import (
 	"kv/repl/lessons"
 )
 
-// undo puts the command into help and completion. The page takes a line that is just `undo` to the worker, which
-// replaces this program's memory. So Run only gets the word as a part of a longer line.
-var undo = &command.Command{
-	Name: "undo", Help: "Take back the last command that changed something.",
-	More: "The whole cluster goes back to the moment before that command: its nodes, disks, messages and clock,\n" +
-		"and the lesson. Commands that change nothing, such as get and why, are skipped. Type undo again to go\n" +
-		"further back. The button Undo and the key U do the same. Only the playground in a browser tab has undo.",
-	Example: "undo",
-	Run: func(context.Context, *command.Env, []string) (any, error) {
-		return nil, errors.New("undo works only alone on its line; type just `undo`")
-	},
+// extendUndo gives the command `undo` its second form, for help and completion. The page takes a line that is just
+// `undo` to the worker, which replaces this program's memory. So the command only gets that form as a part of a longer
+// line.
+func extendUndo(undo *command.Command) {
+	undo.Help = "Take back the last command, or the changes of one revision."
+	undo.More = "`undo` alone takes the whole cluster back to the moment before the last command that changed something:\n" +
+		"its nodes, disks, messages and clock, and the lesson. Commands that change nothing, such as get and why, are\n" +
+		"skipped. Type undo again to go further back. The button Undo and the key U do the same. Only the playground\n" +
+		"in a browser tab has this form.\n\n" +
+		"`undo REV` is an ordinary write, which takes back the changes of one revision, as in any cluster.\n" + undo.More
+	withRevision := undo.New
+	undo.New = func(f *flag.FlagSet) command.Run {
+		run := withRevision(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if len(args) == 0 {
+				return nil, errors.New("without REV, undo works only alone on its line; type just `undo`")
+			}
+			return run(ctx, env, args)
+		}
+	}
 }
 
 // lessonSteps counts it as a change if the lesson moves on, since a step of a lesson may be a mere `get`. The lesson

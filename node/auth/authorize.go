@@ -22,7 +22,12 @@ func (c *Caller) Authorize(req any) error {
 		return c.read(keys{key: r.GetKey()})
 	case *kvv1.ListRequest:
 		return c.read(keys{within: r.GetRange()})
+	case *kvv1.ChangesRequest:
+		return c.read(keys{within: r.GetRange()})
 	case *kvv1.DifferencesRequest:
+		if r.GetNextOnly() { // the server checks each key of the revision
+			return c.require(len(c.user.GetGrants().GetWrite()) > 0, "may not write any key")
+		}
 		return c.read(keys{within: r.GetRange()})
 	case *kvv1.WatchRequest:
 		return c.read(keys{r.GetKey(), r.GetRange()})

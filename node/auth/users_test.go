@@ -31,6 +31,7 @@ func validRequests() map[string]proto.Message {
 		"List":   &kvv1.ListRequest{Range: between("app/", "app0")},
 		"Revert": &kvv1.RevertRequest{Key: key, Revision: 1}, "Compact": &kvv1.CompactRequest{Revision: 1},
 		"Differences": &kvv1.DifferencesRequest{Range: between("app/", "app0"), After: 1},
+		"Changes":     &kvv1.ChangesRequest{Range: between("app/", "app0")},
 
 		"GrantLease": &kvv1.GrantLeaseRequest{TtlMs: hourMs}, "RevokeLease": &kvv1.RevokeLeaseRequest{Lease: 1000},
 		"KeepAliveLease": &kvv1.KeepAliveLeaseRequest{Lease: 1000}, "TransferLeadership": &kvv1.TransferLeadershipRequest{Name: "n9"},
@@ -82,7 +83,7 @@ func TestEveryRPC(t *testing.T) {
 			}
 			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members " +
 				"Renew RevisionAt RevokeLease Status")
-			withGrants := strings.Fields("Delete Differences Get GrantLease History List Put Revert Stream Txn Watch")
+			withGrants := strings.Fields("Changes Delete Differences Get GrantLease History List Put Revert Stream Txn Watch")
 			withSecret := strings.Fields("Admit Describe Found")
 			for own, allowed := range map[*pki.Credentials][]string{root: nil, alice: slices.Concat(anyUser, withGrants), c.user("guest", nil): anyUser} {
 				conn := c.follower().as(t, own)
@@ -147,7 +148,7 @@ func revealing(key string) []proto.Message {
 		&kvv1.PutRequest{Key: k, KeepValue: true}, &kvv1.PutRequest{Key: k, KeepLease: true}, &kvv1.DeleteRequest{Key: k, Prev: true}),
 		&kvv1.HistoryRequest{Key: k}, &kvv1.WatchRequest{Key: k}, &kvv1.RevertRequest{Key: k, Revision: 1},
 		&kvv1.DifferencesRequest{Range: between(key, key+"\x00"), After: 1},
-		&kvv1.DeleteRequest{Key: k, IfModRevision: new(uint64)})
+		&kvv1.ChangesRequest{Range: between(key, key+"\x00")}, &kvv1.DeleteRequest{Key: k, IfModRevision: new(uint64)})
 }
 
 func TestGrants(t *testing.T) {

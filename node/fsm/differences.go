@@ -9,16 +9,21 @@ import (
 
 // Difference is a key that has changed between two revisions. Its fields are those of kvv1.Difference.
 type Difference struct {
-	Before, Last, Detached *Item
-	WasPermanent           bool
+	Before, Last, Detached, Selected *Item
+	WasPermanent, Overwritten        bool
 }
 
-// add takes the next change of the key.
-func (d *Difference) add(c Change) {
-	if d.Last == nil {
-		d.Before, d.WasPermanent = c.Prev, c.Prev != nil && c.Prev.Lease == 0
+// add takes the next change of the key. The first one must be selected.
+func (d *Difference) add(c Change, isSelected bool) {
+	if isSelected && (d.Last == nil || d.Overwritten) { // a run of selected changes begins
+		*d = Difference{Before: c.Prev, WasPermanent: c.Prev != nil && c.Prev.Lease == 0}
 	}
 	d.Last = c.Item
+	if isSelected {
+		d.Selected = c.Item
+	} else if !c.Item.facts().leaseEnded {
+		d.Overwritten = true
+	}
 	if d.Detached == nil && d.Before != nil && d.Before.Lease != 0 && c.Item.Lease != d.Before.Lease {
 		d.Detached = c.Item
 	}
@@ -30,25 +35,38 @@ func (d *Difference) add(c Change) {
 // Message returns the difference as clients see it.
 func (d Difference) Message() *kvv1.Difference {
 	m := &kvv1.Difference{
-		Before: d.Before.Message(false), Last: Change{Item: d.Last}.Message(false), WasPermanent: d.WasPermanent,
+		Before: d.Before.Message(false), Last: Change{Item: d.Last}.Message(false),
+		WasPermanent: d.WasPermanent, Overwritten: d.Overwritten,
 	}
 	if d.Detached != nil {
 		m.Detached = Change{Item: d.Detached}.Message(true)
+	}
+	if d.Selected != d.Last {
+		m.Selected = Change{Item: d.Selected}.Message(false)
 	}
 	return m
 }
 
 // MessageSize returns an upper bound of the size of Message, in bytes.
 func (d Difference) MessageSize() int {
-	return Change{d.Last, d.Before}.MessageSize(false) + Change{Item: d.Detached}.MessageSize(true)
+	size := Change{d.Last, d.Before}.MessageSize(false) + Change{Item: d.Detached}.MessageSize(true)
+	if d.Selected != d.Last {
+		size += Change{Item: d.Selected}.MessageSize(false)
+	}
+	return size
 }
 
+// Author returns who has written the version; see kvv1.KeyValue.
+func (it *Item) Author() string { return it.facts().author }
+
 // Differences returns the keys of a range that have changed after one revision, up to another or, for 0, up to that of
-// the view. They are in their order. It also returns how many other keys the range has.
+// the view. They are in their order. Unless author is "", only the changes of that author are selected. Otherwise it
+// also returns how many other keys the range has.
 //
 // It visits the changes since the earlier revision, and no other key. Errors: ErrCompacted, ErrFutureRevision.
-func (v *View) Differences(r Range, after, revision uint64) (found []Difference, unchanged int, err error) {
-	if revision, err = v.readable(revision); err != nil {
+func (v *View) Differences(r Range, after, revision uint64, author string) (found []Difference, unchanged int, _ error) {
+	revision, err := v.readable(revision)
+	if err != nil {
 		return nil, 0, err
 	}
 	changes, err := v.ChangesAfter(r, after)
@@ -60,14 +78,20 @@ func (v *View) Differences(r Range, after, revision uint64) (found []Difference,
 		if c.Item.ModRevision > revision {
 			break
 		}
-		i, seen := position[c.Item.Key]
-		if !seen {
-			i, position[c.Item.Key] = len(found), len(found)
+		i, isSeen := position[c.Item.Key]
+		isSelected := author == "" || c.Item.Author() == author
+		if !isSeen && isSelected {
+			i, isSeen, position[c.Item.Key] = len(found), true, len(found)
 			found = append(found, Difference{})
 		}
-		found[i].add(c)
+		if isSeen {
+			found[i].add(c, isSelected)
+		}
 	}
-	slices.SortFunc(found, func(a, b Difference) int { return strings.Compare(a.Last.Key, b.Last.Key) })
+	sortByKey(found)
+	if author != "" {
+		return found, 0, nil
+	}
 	unchanged = v.at(revision).Count(r)
 	for _, d := range found {
 		if !d.Last.Deleted() {
@@ -75,4 +99,34 @@ func (v *View) Differences(r Range, after, revision uint64) (found []Difference,
 		}
 	}
 	return found, unchanged, nil
+}
+
+// DifferencesOf is Differences for the keys that one revision has changed. It selects the changes of that revision, and
+// visits only them and the later versions of their keys. Errors: those of ChangesOf.
+func (v *View) DifferencesOf(selected, revision uint64) ([]Difference, error) {
+	changes, err := v.ChangesOf(selected)
+	if err != nil {
+		return nil, err
+	}
+	found := make([]Difference, len(changes))
+	var later []Change
+	for i, first := range changes {
+		later = later[:0]
+		v.History([]byte(first.Item.Key), func(c Change) bool {
+			if c.Item.ModRevision > selected && (revision == 0 || c.Item.ModRevision <= revision) {
+				later = append(later, c)
+			}
+			return c.Item.ModRevision > selected
+		})
+		found[i].add(first, true)
+		for _, c := range slices.Backward(later) {
+			found[i].add(c, false)
+		}
+	}
+	sortByKey(found)
+	return found, nil
+}
+
+func sortByKey(all []Difference) {
+	slices.SortFunc(all, func(a, b Difference) int { return strings.Compare(a.Last.Key, b.Last.Key) })
 }

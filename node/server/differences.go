@@ -1,25 +1,29 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 
+	"kv/node/auth"
 	"kv/node/connlimit"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // Differences implements kvv1.KVServer, in the way of List.
 func (s *KV) Differences(req *kvv1.DifferencesRequest, to grpc.ServerStreamingServer[kvv1.DifferencesResponse]) error {
-	if err := s.AwaitReadIndex(to.Context()); err != nil {
+	if err := cmp.Or(s.checkAuthor(req.GetAuthor()), s.AwaitReadIndex(to.Context())); err != nil {
 		return err
 	}
 	found, page, err := s.differences(to.Context(), req)
 	if err != nil {
 		return err
 	}
-	release, err := connlimit.Reserve(to.Context(), cap(found)*4*pointerBytes)
+	release, err := connlimit.Reserve(to.Context(), cap(found)*5*pointerBytes)
 	if err != nil {
 		return err
 	}
@@ -49,8 +53,55 @@ func (s *KV) differences(
 	defer end()
 	view := s.Machine.View()
 	defer view.Release()
-	keys := fsm.Range{From: string(req.GetRange().GetFrom()), To: string(req.GetRange().GetTo())}
-	found, unchanged, err := view.Differences(keys, req.GetAfter(), req.GetRevision())
-	page := &kvv1.DifferencesResponse{Header: s.viewHeader(view, req.GetRevision()), Unchanged: uint64(unchanged)}
-	return found, page, StateError(s.Machine, err)
+	keys, unchanged := keysOf(req.GetRange()), 0
+	var found []fsm.Difference
+	if req.GetNextOnly() {
+		found, err = view.DifferencesOf(req.GetAfter()+1, req.GetRevision())
+	} else {
+		found, unchanged, err = view.Differences(keys, req.GetAfter(), req.GetRevision(), req.GetAuthor())
+	}
+	if err != nil {
+		return nil, nil, StateError(s.Machine, err)
+	}
+	if req.GetNextOnly() {
+		if err := mayUndo(auth.CallerOf(ctx), found); err != nil {
+			return nil, nil, err
+		}
+		found = slices.DeleteFunc(found, func(d fsm.Difference) bool { return !keys.Contains(d.Last.Key) })
+	}
+	page := &kvv1.DifferencesResponse{
+		Header: s.viewHeader(view, req.GetRevision()), Changed: uint64(len(found)), Unchanged: uint64(unchanged),
+	}
+	for _, d := range found {
+		page.KeyBytes += uint64(len(d.Last.Key))
+		if d.Before != nil {
+			page.ValueBytes += uint64(len(d.Before.Value))
+		}
+	}
+	if req.GetCountOnly() {
+		found = nil
+	}
+	return found, page, nil
+}
+
+func keysOf(r *kvv1.Range) fsm.Range {
+	return fsm.Range{From: string(r.GetFrom()), To: string(r.GetTo())}
+}
+
+// mayUndo returns an error unless the caller may read and write all keys of a revision. The error names none of them.
+func mayUndo(caller *auth.Caller, changed []fsm.Difference) error {
+	for _, d := range changed {
+		if caller.Authorize(&kvv1.RevertRequest{Key: []byte(d.Last.Key)}) != nil {
+			return kverr.ErrPermissionDenied.Withf("that revision has changed keys that you may not both read and write")
+		}
+	}
+	return nil
+}
+
+// checkAuthor refuses to select the changes of an author in an open cluster.
+func (s *KV) checkAuthor(author string) error {
+	if author != "" && s.gate.Guard == nil {
+		return kverr.ErrNotSecured.Withf("an open cluster has no users, so its changes have no authors")
+	}
+	return nil
 }

@@ -51,6 +51,10 @@ func (echo) Differences(*kvv1.DifferencesRequest, grpc.ServerStreamingServer[kvv
 	return kverr.ErrInvalid.Withf("Differences")
 }
 
+func (echo) Changes(*kvv1.ChangesRequest, grpc.ServerStreamingServer[kvv1.ChangesResponse]) error {
+	return kverr.ErrInvalid.Withf("Changes")
+}
+
 func (echo) RevisionAt(context.Context, *kvv1.RevisionAtRequest) (*kvv1.RevisionAtResponse, error) {
 	return named[kvv1.RevisionAtResponse]("RevisionAt")
 }

@@ -43,7 +43,9 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 	case *kvv1.HistoryRequest:
 		return rule{class: normal, count: lists}, l.checkKey(r.GetKey())
 	case *kvv1.DifferencesRequest:
-		return rule{class: normal, count: lists}, cmp.Or(l.checkRange(r.GetRange()), checkRevision(r.GetAfter()))
+		return rule{class: normal, count: lists}, l.checkDifferences(r)
+	case *kvv1.ChangesRequest:
+		return rule{class: normal, count: lists}, l.checkRange(r.GetRange())
 	case *kvv1.RevisionAtRequest:
 		return rule{class: normal, leader: true, count: lists}, nil
 	case *kvv1.RevertRequest:

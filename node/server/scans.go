@@ -35,7 +35,7 @@ func (s *KV) keysVisited(req proto.Message) (keys int64) {
 	switch req := req.(type) {
 	case *kvv1.HistoryRequest:
 		return atMost(req.GetLimit(), s.Machine.Stats().HistoryChanges)
-	case *kvv1.RevisionAtRequest, *kvv1.DifferencesRequest:
+	case *kvv1.RevisionAtRequest, *kvv1.DifferencesRequest, *kvv1.ChangesRequest:
 		return int64(s.Machine.Stats().HistoryChanges)
 	}
 	if !hasRange(req) {

@@ -20,7 +20,9 @@ func show(read func(note func(string)) keyfile.Records) string {
 		if err != nil {
 			return "error: " + err.Error()
 		}
-		all = append(all, r.Key+"="+string(r.Value))
+		if !r.Unread {
+			all = append(all, r.Key+"="+string(r.Value))
+		}
 	}
 	return strings.Join(append(all, notes...), " ")
 }

@@ -11,6 +11,8 @@ type Source uint8
 const (
 	// Lacking: the source does not have the key.
 	Lacking Source = iota
+	// Uncreated: the key did not exist before a change that the user wants to take back. So it is not spared.
+	Uncreated
 	// Expired: the lease of the key has run out or was revoked, so the key is rightly absent.
 	Expired
 	// Plain: the key has no lease.
@@ -75,6 +77,7 @@ const (
 var actions = [...][TargetLock + 1]Action{
 	//              Absent, Permanent, SameLease, OtherTTL, OtherGranted, TargetLock
 	Lacking:       {Nothing, Delete, Spare, Spare, Spare, Spare},
+	Uncreated:     {Nothing, Delete, Delete, Delete, Delete, Spare},
 	Expired:       {Nothing, Delete, KeepLease, Spare, Spare, Spare},
 	Plain:         {PutPlain, PutPlain, PutPlain, PutPlain, PutPlain, Spare},
 	LeaseLives:    {Rejoin, Rejoin, KeepLease, Rejoin, KeepLease, Spare},

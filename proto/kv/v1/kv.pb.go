@@ -277,6 +277,166 @@ func (x *HistoryResponse) GetFreshness() *Freshness {
 	return nil
 }
 
+type ChangesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Absent for all keys.
+	Range *Range `protobuf:"bytes,1,opt,name=range,proto3" json:"range,omitempty"`
+	// Only the changes after this revision, and up to that one; 0 for no bound.
+	After    uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// If not empty, only the changes of this author. Fails with NOT_SECURED in an open cluster.
+	Author string `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	// The maximum number of revisions; 0 for no limit.
+	Limit uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Leave the values out.
+	KeysOnly      bool `protobuf:"varint,6,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangesRequest) Reset() {
+	*x = ChangesRequest{}
+	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangesRequest) ProtoMessage() {}
+
+func (x *ChangesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangesRequest.ProtoReflect.Descriptor instead.
+func (*ChangesRequest) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ChangesRequest) GetRange() *Range {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+func (x *ChangesRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *ChangesRequest) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ChangesRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *ChangesRequest) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ChangesRequest) GetKeysOnly() bool {
+	if x != nil {
+		return x.KeysOnly
+	}
+	return false
+}
+
+type ChangesResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Header  *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Changes []*Change              `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	// If not 0, changes of the range up to this revision are compacted, and the request would have covered some of them.
+	// Set on the first page.
+	Compacted uint64 `protobuf:"varint,3,opt,name=compacted,proto3" json:"compacted,omitempty"`
+	// There are more revisions than the limit. Set on the last page.
+	More          bool `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangesResponse) Reset() {
+	*x = ChangesResponse{}
+	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangesResponse) ProtoMessage() {}
+
+func (x *ChangesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangesResponse.ProtoReflect.Descriptor instead.
+func (*ChangesResponse) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ChangesResponse) GetHeader() *Header {
+	if x != nil {
+		return x.Header
+	}
+	return nil
+}
+
+func (x *ChangesResponse) GetChanges() []*Change {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ChangesResponse) GetCompacted() uint64 {
+	if x != nil {
+		return x.Compacted
+	}
+	return 0
+}
+
+func (x *ChangesResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
 type DifferencesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Absent for all keys.
@@ -284,14 +444,24 @@ type DifferencesRequest struct {
 	// The earlier revision; not 0. Fails as GetRequest.revision does.
 	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
 	// The later revision; 0 for the newest.
-	Revision      uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The next two fields select some of the changes. The answer then has only the keys with a selected change, and their
+	// earlier revision is the one before their last run of such changes. The end of a lease does not interrupt a run.
+	//
+	// Select the changes of this author. Fails with NOT_SECURED in an open cluster.
+	Author string `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
+	// Select the changes of the revision after + 1. The caller must be allowed to read and write all keys of that
+	// revision, whatever the range. Fails with COMPACTED if the history has only a part of them.
+	NextOnly bool `protobuf:"varint,5,opt,name=next_only,json=nextOnly,proto3" json:"next_only,omitempty"`
+	// Send only the number and the sizes of the differences.
+	CountOnly     bool `protobuf:"varint,6,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DifferencesRequest) Reset() {
 	*x = DifferencesRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -303,7 +473,7 @@ func (x *DifferencesRequest) String() string {
 func (*DifferencesRequest) ProtoMessage() {}
 
 func (x *DifferencesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[3]
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -316,7 +486,7 @@ func (x *DifferencesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DifferencesRequest.ProtoReflect.Descriptor instead.
 func (*DifferencesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DifferencesRequest) GetRange() *Range {
@@ -340,12 +510,37 @@ func (x *DifferencesRequest) GetRevision() uint64 {
 	return 0
 }
 
+func (x *DifferencesRequest) GetAuthor() string {
+	if x != nil {
+		return x.Author
+	}
+	return ""
+}
+
+func (x *DifferencesRequest) GetNextOnly() bool {
+	if x != nil {
+		return x.NextOnly
+	}
+	return false
+}
+
+func (x *DifferencesRequest) GetCountOnly() bool {
+	if x != nil {
+		return x.CountOnly
+	}
+	return false
+}
+
 type DifferencesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its revision is the later one.
 	Header      *Header       `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Differences []*Difference `protobuf:"bytes,2,rep,name=differences,proto3" json:"differences,omitempty"`
-	// The number of keys in the range that have not changed. Set on the first page.
+	// These are set on the first page. The number of differences, and the sizes of their keys and earlier values.
+	Changed    uint64 `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"`
+	KeyBytes   uint64 `protobuf:"varint,5,opt,name=key_bytes,json=keyBytes,proto3" json:"key_bytes,omitempty"`
+	ValueBytes uint64 `protobuf:"varint,6,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"`
+	// The number of keys in the range that have not changed; 0 if some changes are selected.
 	Unchanged     uint64 `protobuf:"varint,3,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -353,7 +548,7 @@ type DifferencesResponse struct {
 
 func (x *DifferencesResponse) Reset() {
 	*x = DifferencesResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -365,7 +560,7 @@ func (x *DifferencesResponse) String() string {
 func (*DifferencesResponse) ProtoMessage() {}
 
 func (x *DifferencesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[4]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -378,7 +573,7 @@ func (x *DifferencesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DifferencesResponse.ProtoReflect.Descriptor instead.
 func (*DifferencesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DifferencesResponse) GetHeader() *Header {
@@ -393,6 +588,27 @@ func (x *DifferencesResponse) GetDifferences() []*Difference {
 		return x.Differences
 	}
 	return nil
+}
+
+func (x *DifferencesResponse) GetChanged() uint64 {
+	if x != nil {
+		return x.Changed
+	}
+	return 0
+}
+
+func (x *DifferencesResponse) GetKeyBytes() uint64 {
+	if x != nil {
+		return x.KeyBytes
+	}
+	return 0
+}
+
+func (x *DifferencesResponse) GetValueBytes() uint64 {
+	if x != nil {
+		return x.ValueBytes
+	}
+	return 0
 }
 
 func (x *DifferencesResponse) GetUnchanged() uint64 {
@@ -412,14 +628,18 @@ type Difference struct {
 	// If before has a lease: the change that took the key from that lease, without its value. Absent if there was none.
 	Detached *Change `protobuf:"bytes,3,opt,name=detached,proto3" json:"detached,omitempty"`
 	// The key had a version without a lease, from the earlier revision to the later one.
-	WasPermanent  bool `protobuf:"varint,4,opt,name=was_permanent,json=wasPermanent,proto3" json:"was_permanent,omitempty"`
+	WasPermanent bool `protobuf:"varint,4,opt,name=was_permanent,json=wasPermanent,proto3" json:"was_permanent,omitempty"`
+	// The last selected change, if others have followed it.
+	Selected *Change `protobuf:"bytes,5,opt,name=selected,proto3" json:"selected,omitempty"`
+	// One of those others is not the end of a lease.
+	Overwritten   bool `protobuf:"varint,6,opt,name=overwritten,proto3" json:"overwritten,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_kv_v1_kv_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -431,7 +651,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_kv_v1_kv_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -444,7 +664,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Difference) GetBefore() *KeyValue {
@@ -475,6 +695,20 @@ func (x *Difference) GetWasPermanent() bool {
 	return false
 }
 
+func (x *Difference) GetSelected() *Change {
+	if x != nil {
+		return x.Selected
+	}
+	return nil
+}
+
+func (x *Difference) GetOverwritten() bool {
+	if x != nil {
+		return x.Overwritten
+	}
+	return false
+}
+
 type RevisionAtRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to When:
@@ -488,7 +722,7 @@ type RevisionAtRequest struct {
 
 func (x *RevisionAtRequest) Reset() {
 	*x = RevisionAtRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_kv_v1_kv_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -500,7 +734,7 @@ func (x *RevisionAtRequest) String() string {
 func (*RevisionAtRequest) ProtoMessage() {}
 
 func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_kv_v1_kv_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -513,7 +747,7 @@ func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAtRequest.ProtoReflect.Descriptor instead.
 func (*RevisionAtRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RevisionAtRequest) GetWhen() isRevisionAtRequest_When {
@@ -571,7 +805,7 @@ type RevisionAtResponse struct {
 
 func (x *RevisionAtResponse) Reset() {
 	*x = RevisionAtResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[7]
+	mi := &file_kv_v1_kv_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -583,7 +817,7 @@ func (x *RevisionAtResponse) String() string {
 func (*RevisionAtResponse) ProtoMessage() {}
 
 func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[7]
+	mi := &file_kv_v1_kv_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -596,7 +830,7 @@ func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAtResponse.ProtoReflect.Descriptor instead.
 func (*RevisionAtResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RevisionAtResponse) GetHeader() *Header {
@@ -645,7 +879,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[8]
+	mi := &file_kv_v1_kv_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +891,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[8]
+	mi := &file_kv_v1_kv_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +904,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WatchRequest) GetKey() []byte {
@@ -750,7 +984,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[9]
+	mi := &file_kv_v1_kv_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +996,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[9]
+	mi := &file_kv_v1_kv_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +1009,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchResponse) GetHeader() *Header {
@@ -821,21 +1055,43 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12'\n" +
 	"\x0foldest_revision\x18\x03 \x01(\x04R\x0eoldestRevision\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x12.\n" +
-	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"j\n" +
+	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"\xb1\x01\n" +
+	"\x0eChangesRequest\x12\"\n" +
+	"\x05range\x18\x01 \x01(\v2\f.kv.v1.RangeR\x05range\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x16\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\x04R\x05limit\x12\x1b\n" +
+	"\tkeys_only\x18\x06 \x01(\bR\bkeysOnly\"\x93\x01\n" +
+	"\x0fChangesResponse\x12%\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
+	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x1c\n" +
+	"\tcompacted\x18\x03 \x01(\x04R\tcompacted\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xbe\x01\n" +
 	"\x12DifferencesRequest\x12\"\n" +
 	"\x05range\x18\x01 \x01(\v2\f.kv.v1.RangeR\x05range\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
-	"\brevision\x18\x03 \x01(\x04R\brevision\"\x8f\x01\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x16\n" +
+	"\x06author\x18\x04 \x01(\tR\x06author\x12\x1b\n" +
+	"\tnext_only\x18\x05 \x01(\bR\bnextOnly\x12\x1d\n" +
+	"\n" +
+	"count_only\x18\x06 \x01(\bR\tcountOnly\"\xe7\x01\n" +
 	"\x13DifferencesResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x123\n" +
-	"\vdifferences\x18\x02 \x03(\v2\x11.kv.v1.DifferenceR\vdifferences\x12\x1c\n" +
-	"\tunchanged\x18\x03 \x01(\x04R\tunchanged\"\xa8\x01\n" +
+	"\vdifferences\x18\x02 \x03(\v2\x11.kv.v1.DifferenceR\vdifferences\x12\x18\n" +
+	"\achanged\x18\x04 \x01(\x04R\achanged\x12\x1b\n" +
+	"\tkey_bytes\x18\x05 \x01(\x04R\bkeyBytes\x12\x1f\n" +
+	"\vvalue_bytes\x18\x06 \x01(\x04R\n" +
+	"valueBytes\x12\x1c\n" +
+	"\tunchanged\x18\x03 \x01(\x04R\tunchanged\"\xf5\x01\n" +
 	"\n" +
 	"Difference\x12'\n" +
 	"\x06before\x18\x01 \x01(\v2\x0f.kv.v1.KeyValueR\x06before\x12!\n" +
 	"\x04last\x18\x02 \x01(\v2\r.kv.v1.ChangeR\x04last\x12)\n" +
 	"\bdetached\x18\x03 \x01(\v2\r.kv.v1.ChangeR\bdetached\x12#\n" +
-	"\rwas_permanent\x18\x04 \x01(\bR\fwasPermanent\"E\n" +
+	"\rwas_permanent\x18\x04 \x01(\bR\fwasPermanent\x12)\n" +
+	"\bselected\x18\x05 \x01(\v2\r.kv.v1.ChangeR\bselected\x12 \n" +
+	"\voverwritten\x18\x06 \x01(\bR\voverwritten\"E\n" +
 	"\x11RevisionAtRequest\x12\x14\n" +
 	"\x04time\x18\x01 \x01(\x10H\x00R\x04time\x12\x12\n" +
 	"\x03ago\x18\x02 \x01(\x03H\x00R\x03agoB\x06\n" +
@@ -859,14 +1115,15 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\rWatchResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more2\xa1\x05\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more2\xdd\x05\n" +
 	"\x02KV\x12,\n" +
 	"\x03Put\x12\x11.kv.v1.PutRequest\x1a\x12.kv.v1.PutResponse\x12,\n" +
 	"\x03Get\x12\x11.kv.v1.GetRequest\x1a\x12.kv.v1.GetResponse\x125\n" +
 	"\x06Delete\x12\x14.kv.v1.DeleteRequest\x1a\x15.kv.v1.DeleteResponse\x121\n" +
 	"\x04List\x12\x12.kv.v1.ListRequest\x1a\x13.kv.v1.ListResponse0\x01\x12,\n" +
 	"\x03Txn\x12\x11.kv.v1.TxnRequest\x1a\x12.kv.v1.TxnResponse\x12:\n" +
-	"\aHistory\x12\x15.kv.v1.HistoryRequest\x1a\x16.kv.v1.HistoryResponse0\x01\x12F\n" +
+	"\aHistory\x12\x15.kv.v1.HistoryRequest\x1a\x16.kv.v1.HistoryResponse0\x01\x12:\n" +
+	"\aChanges\x12\x15.kv.v1.ChangesRequest\x1a\x16.kv.v1.ChangesResponse0\x01\x12F\n" +
 	"\vDifferences\x12\x19.kv.v1.DifferencesRequest\x1a\x1a.kv.v1.DifferencesResponse0\x01\x12A\n" +
 	"\n" +
 	"RevisionAt\x12\x18.kv.v1.RevisionAtRequest\x1a\x19.kv.v1.RevisionAtResponse\x125\n" +
@@ -888,89 +1145,97 @@ func file_kv_v1_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_kv_v1_kv_proto_goTypes = []any{
 	(Change_Kind)(0),            // 0: kv.v1.Change.Kind
 	(*Change)(nil),              // 1: kv.v1.Change
 	(*HistoryRequest)(nil),      // 2: kv.v1.HistoryRequest
 	(*HistoryResponse)(nil),     // 3: kv.v1.HistoryResponse
-	(*DifferencesRequest)(nil),  // 4: kv.v1.DifferencesRequest
-	(*DifferencesResponse)(nil), // 5: kv.v1.DifferencesResponse
-	(*Difference)(nil),          // 6: kv.v1.Difference
-	(*RevisionAtRequest)(nil),   // 7: kv.v1.RevisionAtRequest
-	(*RevisionAtResponse)(nil),  // 8: kv.v1.RevisionAtResponse
-	(*WatchRequest)(nil),        // 9: kv.v1.WatchRequest
-	(*WatchResponse)(nil),       // 10: kv.v1.WatchResponse
-	(*KeyValue)(nil),            // 11: kv.v1.KeyValue
-	(Consistency)(0),            // 12: kv.v1.Consistency
-	(*Header)(nil),              // 13: kv.v1.Header
-	(*Freshness)(nil),           // 14: kv.v1.Freshness
-	(*Range)(nil),               // 15: kv.v1.Range
-	(*PutRequest)(nil),          // 16: kv.v1.PutRequest
-	(*GetRequest)(nil),          // 17: kv.v1.GetRequest
-	(*DeleteRequest)(nil),       // 18: kv.v1.DeleteRequest
-	(*ListRequest)(nil),         // 19: kv.v1.ListRequest
-	(*TxnRequest)(nil),          // 20: kv.v1.TxnRequest
-	(*RevertRequest)(nil),       // 21: kv.v1.RevertRequest
-	(*CompactRequest)(nil),      // 22: kv.v1.CompactRequest
-	(*StreamRequest)(nil),       // 23: kv.v1.StreamRequest
-	(*PutResponse)(nil),         // 24: kv.v1.PutResponse
-	(*GetResponse)(nil),         // 25: kv.v1.GetResponse
-	(*DeleteResponse)(nil),      // 26: kv.v1.DeleteResponse
-	(*ListResponse)(nil),        // 27: kv.v1.ListResponse
-	(*TxnResponse)(nil),         // 28: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 29: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 30: kv.v1.CompactResponse
-	(*StreamResponse)(nil),      // 31: kv.v1.StreamResponse
+	(*ChangesRequest)(nil),      // 4: kv.v1.ChangesRequest
+	(*ChangesResponse)(nil),     // 5: kv.v1.ChangesResponse
+	(*DifferencesRequest)(nil),  // 6: kv.v1.DifferencesRequest
+	(*DifferencesResponse)(nil), // 7: kv.v1.DifferencesResponse
+	(*Difference)(nil),          // 8: kv.v1.Difference
+	(*RevisionAtRequest)(nil),   // 9: kv.v1.RevisionAtRequest
+	(*RevisionAtResponse)(nil),  // 10: kv.v1.RevisionAtResponse
+	(*WatchRequest)(nil),        // 11: kv.v1.WatchRequest
+	(*WatchResponse)(nil),       // 12: kv.v1.WatchResponse
+	(*KeyValue)(nil),            // 13: kv.v1.KeyValue
+	(Consistency)(0),            // 14: kv.v1.Consistency
+	(*Header)(nil),              // 15: kv.v1.Header
+	(*Freshness)(nil),           // 16: kv.v1.Freshness
+	(*Range)(nil),               // 17: kv.v1.Range
+	(*PutRequest)(nil),          // 18: kv.v1.PutRequest
+	(*GetRequest)(nil),          // 19: kv.v1.GetRequest
+	(*DeleteRequest)(nil),       // 20: kv.v1.DeleteRequest
+	(*ListRequest)(nil),         // 21: kv.v1.ListRequest
+	(*TxnRequest)(nil),          // 22: kv.v1.TxnRequest
+	(*RevertRequest)(nil),       // 23: kv.v1.RevertRequest
+	(*CompactRequest)(nil),      // 24: kv.v1.CompactRequest
+	(*StreamRequest)(nil),       // 25: kv.v1.StreamRequest
+	(*PutResponse)(nil),         // 26: kv.v1.PutResponse
+	(*GetResponse)(nil),         // 27: kv.v1.GetResponse
+	(*DeleteResponse)(nil),      // 28: kv.v1.DeleteResponse
+	(*ListResponse)(nil),        // 29: kv.v1.ListResponse
+	(*TxnResponse)(nil),         // 30: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 31: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 32: kv.v1.CompactResponse
+	(*StreamResponse)(nil),      // 33: kv.v1.StreamResponse
 }
 var file_kv_v1_kv_proto_depIdxs = []int32{
 	0,  // 0: kv.v1.Change.kind:type_name -> kv.v1.Change.Kind
-	11, // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
-	11, // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
-	12, // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
-	13, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
+	13, // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
+	13, // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
+	14, // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
+	15, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
 	1,  // 5: kv.v1.HistoryResponse.changes:type_name -> kv.v1.Change
-	14, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
-	15, // 7: kv.v1.DifferencesRequest.range:type_name -> kv.v1.Range
-	13, // 8: kv.v1.DifferencesResponse.header:type_name -> kv.v1.Header
-	6,  // 9: kv.v1.DifferencesResponse.differences:type_name -> kv.v1.Difference
-	11, // 10: kv.v1.Difference.before:type_name -> kv.v1.KeyValue
-	1,  // 11: kv.v1.Difference.last:type_name -> kv.v1.Change
-	1,  // 12: kv.v1.Difference.detached:type_name -> kv.v1.Change
-	13, // 13: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
-	15, // 14: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
-	12, // 15: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
-	13, // 16: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
-	1,  // 17: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
-	16, // 18: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
-	17, // 19: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
-	18, // 20: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
-	19, // 21: kv.v1.KV.List:input_type -> kv.v1.ListRequest
-	20, // 22: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
-	2,  // 23: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
-	4,  // 24: kv.v1.KV.Differences:input_type -> kv.v1.DifferencesRequest
-	7,  // 25: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
-	21, // 26: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
-	22, // 27: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
-	9,  // 28: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
-	23, // 29: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
-	24, // 30: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
-	25, // 31: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
-	26, // 32: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
-	27, // 33: kv.v1.KV.List:output_type -> kv.v1.ListResponse
-	28, // 34: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
-	3,  // 35: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
-	5,  // 36: kv.v1.KV.Differences:output_type -> kv.v1.DifferencesResponse
-	8,  // 37: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
-	29, // 38: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
-	30, // 39: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
-	10, // 40: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
-	31, // 41: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
-	30, // [30:42] is the sub-list for method output_type
-	18, // [18:30] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	16, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
+	17, // 7: kv.v1.ChangesRequest.range:type_name -> kv.v1.Range
+	15, // 8: kv.v1.ChangesResponse.header:type_name -> kv.v1.Header
+	1,  // 9: kv.v1.ChangesResponse.changes:type_name -> kv.v1.Change
+	17, // 10: kv.v1.DifferencesRequest.range:type_name -> kv.v1.Range
+	15, // 11: kv.v1.DifferencesResponse.header:type_name -> kv.v1.Header
+	8,  // 12: kv.v1.DifferencesResponse.differences:type_name -> kv.v1.Difference
+	13, // 13: kv.v1.Difference.before:type_name -> kv.v1.KeyValue
+	1,  // 14: kv.v1.Difference.last:type_name -> kv.v1.Change
+	1,  // 15: kv.v1.Difference.detached:type_name -> kv.v1.Change
+	1,  // 16: kv.v1.Difference.selected:type_name -> kv.v1.Change
+	15, // 17: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
+	17, // 18: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
+	14, // 19: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
+	15, // 20: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
+	1,  // 21: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
+	18, // 22: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
+	19, // 23: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
+	20, // 24: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
+	21, // 25: kv.v1.KV.List:input_type -> kv.v1.ListRequest
+	22, // 26: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
+	2,  // 27: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
+	4,  // 28: kv.v1.KV.Changes:input_type -> kv.v1.ChangesRequest
+	6,  // 29: kv.v1.KV.Differences:input_type -> kv.v1.DifferencesRequest
+	9,  // 30: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
+	23, // 31: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
+	24, // 32: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
+	11, // 33: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
+	25, // 34: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
+	26, // 35: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
+	27, // 36: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
+	28, // 37: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
+	29, // 38: kv.v1.KV.List:output_type -> kv.v1.ListResponse
+	30, // 39: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
+	3,  // 40: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
+	5,  // 41: kv.v1.KV.Changes:output_type -> kv.v1.ChangesResponse
+	7,  // 42: kv.v1.KV.Differences:output_type -> kv.v1.DifferencesResponse
+	10, // 43: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
+	31, // 44: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
+	32, // 45: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
+	12, // 46: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
+	33, // 47: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
+	35, // [35:48] is the sub-list for method output_type
+	22, // [22:35] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_kv_proto_init() }
@@ -979,7 +1244,7 @@ func file_kv_v1_kv_proto_init() {
 		return
 	}
 	file_kv_v1_operation_proto_init()
-	file_kv_v1_kv_proto_msgTypes[6].OneofWrappers = []any{
+	file_kv_v1_kv_proto_msgTypes[8].OneofWrappers = []any{
 		(*RevisionAtRequest_Time)(nil),
 		(*RevisionAtRequest_Ago)(nil),
 	}
@@ -989,7 +1254,7 @@ func file_kv_v1_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_kv_proto_rawDesc), len(file_kv_v1_kv_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   10,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

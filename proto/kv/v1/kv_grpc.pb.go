@@ -27,6 +27,7 @@ const (
 	KV_List_FullMethodName        = "/kv.v1.KV/List"
 	KV_Txn_FullMethodName         = "/kv.v1.KV/Txn"
 	KV_History_FullMethodName     = "/kv.v1.KV/History"
+	KV_Changes_FullMethodName     = "/kv.v1.KV/Changes"
 	KV_Differences_FullMethodName = "/kv.v1.KV/Differences"
 	KV_RevisionAt_FullMethodName  = "/kv.v1.KV/RevisionAt"
 	KV_Revert_FullMethodName      = "/kv.v1.KV/Revert"
@@ -55,6 +56,9 @@ type KVClient interface {
 	Txn(ctx context.Context, in *TxnRequest, opts ...grpc.CallOption) (*TxnResponse, error)
 	// History streams the versions of a key that are kept, newest first.
 	History(ctx context.Context, in *HistoryRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[HistoryResponse], error)
+	// Changes streams the changes of a range that are kept, the newest revision first, and those of one revision in the
+	// order of their keys. Members before kv 0.12.0 lack it.
+	Changes(ctx context.Context, in *ChangesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ChangesResponse], error)
 	// Differences streams the keys of a range that were written or deleted after a revision, in their order. Its cost
 	// depends on the changes since that revision, and not on the size of the range. Members before kv 0.12.0 lack it.
 	Differences(ctx context.Context, in *DifferencesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DifferencesResponse], error)
@@ -164,9 +168,28 @@ func (c *kVClient) History(ctx context.Context, in *HistoryRequest, opts ...grpc
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KV_HistoryClient = grpc.ServerStreamingClient[HistoryResponse]
 
+func (c *kVClient) Changes(ctx context.Context, in *ChangesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ChangesResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[2], KV_Changes_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ChangesRequest, ChangesResponse]{ClientStream: stream}
+	if err := x.ClientStream.SendMsg(in); err != nil {
+		return nil, err
+	}
+	if err := x.ClientStream.CloseSend(); err != nil {
+		return nil, err
+	}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KV_ChangesClient = grpc.ServerStreamingClient[ChangesResponse]
+
 func (c *kVClient) Differences(ctx context.Context, in *DifferencesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[DifferencesResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[2], KV_Differences_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[3], KV_Differences_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -215,7 +238,7 @@ func (c *kVClient) Compact(ctx context.Context, in *CompactRequest, opts ...grpc
 
 func (c *kVClient) Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[3], KV_Watch_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[4], KV_Watch_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +257,7 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 
 func (c *kVClient) Stream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[StreamRequest, StreamResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[4], KV_Stream_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &KV_ServiceDesc.Streams[5], KV_Stream_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -265,6 +288,9 @@ type KVServer interface {
 	Txn(context.Context, *TxnRequest) (*TxnResponse, error)
 	// History streams the versions of a key that are kept, newest first.
 	History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error
+	// Changes streams the changes of a range that are kept, the newest revision first, and those of one revision in the
+	// order of their keys. Members before kv 0.12.0 lack it.
+	Changes(*ChangesRequest, grpc.ServerStreamingServer[ChangesResponse]) error
 	// Differences streams the keys of a range that were written or deleted after a revision, in their order. Its cost
 	// depends on the changes since that revision, and not on the size of the range. Members before kv 0.12.0 lack it.
 	Differences(*DifferencesRequest, grpc.ServerStreamingServer[DifferencesResponse]) error
@@ -312,6 +338,9 @@ func (UnimplementedKVServer) Txn(context.Context, *TxnRequest) (*TxnResponse, er
 }
 func (UnimplementedKVServer) History(*HistoryRequest, grpc.ServerStreamingServer[HistoryResponse]) error {
 	return status.Error(codes.Unimplemented, "method History not implemented")
+}
+func (UnimplementedKVServer) Changes(*ChangesRequest, grpc.ServerStreamingServer[ChangesResponse]) error {
+	return status.Error(codes.Unimplemented, "method Changes not implemented")
 }
 func (UnimplementedKVServer) Differences(*DifferencesRequest, grpc.ServerStreamingServer[DifferencesResponse]) error {
 	return status.Error(codes.Unimplemented, "method Differences not implemented")
@@ -445,6 +474,17 @@ func _KV_History_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type KV_HistoryServer = grpc.ServerStreamingServer[HistoryResponse]
 
+func _KV_Changes_Handler(srv interface{}, stream grpc.ServerStream) error {
+	m := new(ChangesRequest)
+	if err := stream.RecvMsg(m); err != nil {
+		return err
+	}
+	return srv.(KVServer).Changes(m, &grpc.GenericServerStream[ChangesRequest, ChangesResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type KV_ChangesServer = grpc.ServerStreamingServer[ChangesResponse]
+
 func _KV_Differences_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(DifferencesRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -573,6 +613,11 @@ var KV_ServiceDesc = grpc.ServiceDesc{
 		{
 			StreamName:    "History",
 			Handler:       _KV_History_Handler,
+			ServerStreams: true,
+		},
+		{
+			StreamName:    "Changes",
+			Handler:       _KV_Changes_Handler,
 			ServerStreams: true,
 		},
 		{

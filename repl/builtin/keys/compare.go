@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,7 +24,8 @@ var compareCommand = &command.Command{
 	Name: "compare", Args: "[FROM] [TO]", Help: "Show how keys differ, or what has changed.", Paged: true,
 	More: "Compares two keys or, with -prefix, two prefixes at one revision, line by line. JSON on one line is\n" +
 		"compared field by field. With -rev or -since, FROM is read as it was then, and TO may be left out;\n" +
-		"FROM may then be a folder, and without it all keys are compared. The exit code is 1 if anything differs.\n" +
+		"FROM may then be a folder, and without it all keys are compared. Each key then has the author of its last\n" +
+		"change, if the cluster is secured. The exit code is 1 if anything differs.\n" +
 		"At the prompt, -since also works beyond the recorded times and on etcd, as far back as kv knows.\n\n" +
 		timeForms,
 	Example:      "compare -since 1m",
@@ -152,7 +154,9 @@ func (c comparison) pairs(ctx context.Context, env *command.Env) iter.Seq2[diver
 		if c.since != nil {
 			for d, err := range c.since.All() {
 				existed := d.Before != nil || !d.Last.Deleted
-				if existed && !yield(divergenceBetween(pairOf(d.Before), pairOf(d.Now())), err) {
+				next := divergenceBetween(pairOf(d.Before), pairOf(d.Now()))
+				next.authored = &authored{stampOf(&d.Last.KV)}
+				if existed && !yield(next, err) {
 					return
 				}
 			}
@@ -194,13 +198,37 @@ var (
 
 // divergence is a key that differs.
 type divergence struct {
-	Change print.State `json:"change"`
-	Key    print.Bytes `json:"key"`               // that of To, or else of From
-	From   *pair       `json:"from"`              // nil if the key is added
-	To     *pair       `json:"to"`                // nil if it is deleted
-	Diff   string      `json:"diff" print:"null"` // the hunks of a unified diff, if both values are text
+	Change    print.State `json:"change"`
+	Key       print.Bytes `json:"key"`               // that of To, or else of From
+	From      *pair       `json:"from"`              // nil if the key is added
+	To        *pair       `json:"to"`                // nil if it is deleted
+	Diff      string      `json:"diff" print:"null"` // the hunks of a unified diff, if both values are text
+	*authored `head:"-"`
 
 	expires time.Time // in a plan, if To gets a lease of its own
+}
+
+// authored is a part of a key that is compared with its own past. It has the last change, which may be a deletion.
+type authored struct{ stamp }
+
+// author returns who has made the last change; "" if that is not known.
+func (d divergence) author() string {
+	if d.authored == nil {
+		return ""
+	}
+	return print.Visible(d.authored.By)
+}
+
+// Plain implements print.Plainer. The author has a line of its own, because scripts take the rest of the first line
+// for the value.
+func (d divergence) Plain() string {
+	author := d.author()
+	d.authored = nil
+	lines := strings.SplitN(print.Uncolored(d.Draw(0)), "\n", 2)
+	if author != "" {
+		lines = slices.Insert(lines, 1, "@@ by "+author+" @@")
+	}
+	return strings.Join(lines, "\n")
 }
 
 func (d divergence) isEqual() bool {
@@ -217,6 +245,9 @@ func (d divergence) withDiff() divergence {
 // Draw implements print.Drawer. Only the first line begins with a letter.
 func (d divergence) Draw(width int) string {
 	title := print.Pad(d.Change.String(), len(keyChanged.Word)) + "  " + syntax.Quote(string(d.Key))
+	if author := d.author(); author != "" {
+		title += "  by " + author
+	}
 	if d.Change != keyChanged {
 		value := syntax.Quote(string(cmp.Or(d.From, d.To).Value))
 		if width > 0 {

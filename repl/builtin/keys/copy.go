@@ -51,6 +51,7 @@ func (t transferring) define(f *flag.FlagSet) command.Run {
 	f.BoolVar(&t.Prefix, "prefix", false, t.verb+" all keys that begin with FROM, and replace that with TO")
 	f.BoolVar(&t.force, "force", false, "overwrite keys that differ")
 	t.flags.define(f, false)
+	t.flags.defineIfRev(f)
 	return t.run
 }
 

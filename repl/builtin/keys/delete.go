@@ -11,7 +11,7 @@ import (
 var deleteKeys = &command.Command{
 	Name: "delete", Aliases: []string{"del"}, Args: "KEY", Help: "Delete a key, or all keys with a prefix.", Writes: true,
 	More: "With -prefix, all keys are deleted at one revision. Deleting a key that does not exist is not an\n" +
-		"error. `revert` restores a deleted key until the history is compacted.",
+		"error. `undo` and `revert` bring deleted keys back, until the history is compacted.",
 	Example:      "delete user/ -prefix",
 	MoreExamples: []string{"delete stock -if-rev 12 -prev -at n2", "delete user/ -prefix -y"},
 	Translate:    rangeForKey(1),
@@ -59,7 +59,7 @@ func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Ra
 		}
 	}
 	r, err := unrecorded(env, keys).DeleteRange(ctx, keys, w.options()...)
-	noteDeleted(ctx, env, r.Deleted, keys, r.Revision)
+	noteDeleted(ctx, env, r.Deleted, r.Revision, keys)
 	answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
 	for _, kv := range r.Prevs {
 		answer.Keys = append(answer.Keys, pairOf(&kv))

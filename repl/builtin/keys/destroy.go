@@ -86,15 +86,18 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 	return l.KeyCount <= 1 || env.Confirm(fmt.Sprintf("Revoke lease %d and delete its %d keys?", id, l.KeyCount)), nil
 }
 
-// noteTxn is noteDeleted for each range that a transaction has deleted.
+// noteTxn is noteDeleted for the ranges that a transaction has deleted.
 func noteTxn(ctx context.Context, env *command.Env, b *block, r client.TxnResult) {
 	ops := b.Then
 	if !r.Succeeded {
 		ops = b.Else
 	}
+	var ranges []client.Range
+	deleted := uint64(0)
 	for i, result := range r.Results {
-		if ops[i].Range != nil {
-			noteDeleted(ctx, env, result.Deleted, *ops[i].Range, r.Revision)
+		if ops[i].Range != nil && result.Deleted > 0 {
+			ranges, deleted = append(ranges, *ops[i].Range), deleted+result.Deleted
 		}
 	}
+	noteDeleted(ctx, env, deleted, r.Revision, ranges...)
 }

@@ -43,17 +43,31 @@ func (c change) AppendLine(line []byte, word print.AppendWord) []byte {
 }
 
 var history = &command.Command{
-	Name: "history", Args: "KEY", Help: "Show the versions of a key, newest first.", Paged: true,
+	Name: "history", Args: "KEY", Help: "Show the changes of a key or a prefix, newest first.", Paged: true,
 	More: "Each version has its time and, in a secured cluster, its author. Old versions are kept until the history\n" +
 		"is compacted. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs. If the\n" +
-		"values do not fit in a table, a terminal shows what each version has changed, as `compare` does.",
-	Example: "history greeting -limit 10",
+		"values do not fit in a table, a terminal shows what each version has changed, as `compare` does.\n\n" +
+		"With -prefix, a person sees one line for each revision, and -limit counts revisions. Scripts get a line\n" +
+		"for each key. `undo REV` takes a revision back.",
+	Example:      "history greeting -limit 10",
+	MoreExamples: []string{"history user/ -prefix -since 1h", "history user/ -prefix -by deploy"},
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
 		f.BoolVar(&r.stale, "stale", false, command.Hidden)
 		f.StringVar(&r.at, "at", "", command.Hidden)
 		limit := limitFlag(f)
+		prefix := f.Bool("prefix", false, "show the changes of all keys that begin with KEY")
+		var folder folderHistory
+		folder.define(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			switch {
+			case *prefix && command.Given(f, "stale", "at"):
+				return nil, command.Misuse("-stale and -at do not work with -prefix")
+			case *prefix:
+				return folder.read(ctx, env, args[0], limit(env))
+			case command.Given(f, "since", "by"):
+				return nil, command.Misuse("-since and -by need -prefix")
+			}
 			h, err := env.Client.History(ctx, args[0], r.options(client.Limit(limit(env)))...)
 			if err != nil {
 				return nil, err
@@ -67,7 +81,8 @@ var history = &command.Command{
 				all = append(all, version{changeOf(c), pairOf(c.Prev)})
 			}
 			if len(all) == 0 {
-				return nil, command.NotFound("key not found, neither now nor in the history since revision %d", h.Oldest)
+				err := command.NotFound("key not found, neither now nor in the history since revision %d", h.Oldest)
+				return nil, offerFolder(ctx, env, args[0], err)
 			}
 			if h.More() {
 				noteMore(env, "versions")

@@ -48,6 +48,7 @@ var importCommand = &command.Command{
 		f.BoolVar(&file.prune, "prune", false, "also delete the keys with PREFIX that the file lacks")
 		defineAsIs(f, &file.asIs)
 		file.flags.define(f, true)
+		file.flags.defineIfRev(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			file.Name, file.prefix = args[0], command.First(args[1:])
 			if err := file.check(ctx, env, len(args) > 1); err != nil {

@@ -18,7 +18,7 @@ import (
 	"kv/repl/syntax"
 )
 
-// `import`, `restore`, `revert -prefix`, `copy` and `move` make keys equal to a source. Each of them only compares its
+// `import`, `restore`, `revert -prefix`, `undo`, `copy` and `move` make keys equal to a source. Each only compares its
 // source with the store. This file has the other steps, which are the same for all: guard, show, apply and report.
 
 // planRules is the part of a help text that these commands share.
@@ -32,16 +32,20 @@ type planFlags struct {
 	ifRevision             uint64
 }
 
-// define defines the flags. A command that asks a question has -y.
+// define defines the flags apart from -if-rev. A command that asks a question has -y.
 func (p *planFlags) define(f *flag.FlagSet, asks bool) {
 	f.BoolVar(&p.dryRun, "dry-run", false, "only show what would change")
 	f.BoolVar(&p.exitCode, "exit-code", false, "with -dry-run, exit with 1 if anything would change")
 	f.BoolVar(&p.prev, "prev", false, "with -dry-run, give scripts the present values, too")
-	command.Value(f, &p.ifRevision, "if-rev", "fail if one of the keys was written or deleted after revision `REV`",
-		command.Nonzero(command.Uint[uint64]))
 	if asks {
 		f.BoolVar(&p.yes, "y", false, "do not ask")
 	}
+}
+
+// defineIfRev defines -if-rev, for a command that has a prefix.
+func (p *planFlags) defineIfRev(f *flag.FlagSet) {
+	command.Value(f, &p.ifRevision, "if-rev", "fail if one of the keys was written or deleted after revision `REV`",
+		command.Nonzero(command.Uint[uint64]))
 }
 
 func (p planFlags) check() error {
@@ -247,15 +251,21 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 // leftOut returns the error that names the keys which a run has left out, and the advice for them.
 func (r *planRun) leftOut(ctx context.Context, result backup.Result) (_ error, advice string) {
 	var problems, ways []string
-	if result.Changed > 0 {
+	p := r.plan
+	if p.Overwritten > 0 {
+		problems = append(problems, describeOverwritten(p))
+		first := p.OverwrittenBy[0].KV.Key
+		ways = append(ways, "`"+command.PasteLine(r.env.LineStart, []string{"history", first}, nil)+"` shows its versions.")
+	}
+	if meanwhile := result.Changed - p.Overwritten; meanwhile > 0 {
 		problems = append(problems, fmt.Sprintf("the %s has left out %s that other clients have changed: %s",
-			r.verb, words.Count(result.Changed, "key"), someKeys(result.Named, result.Changed)))
+			r.verb, words.Count(meanwhile, "key"), someKeys(result.Named[len(p.OverwrittenBy):], meanwhile)))
 		ways = append(ways, "`"+r.line("-dry-run")+"` shows how they differ.")
 	}
 	if result.Missing > 0 {
 		problems = append(problems, describeMissing(result.Missing, result.MissingKeys))
-		if r.plan.IsRevert() {
-			ways = append(ways, howToPutAgain(ctx, r.env, result.MissingKeys[0], r.plan.Backup.Revision))
+		if p.IsRevert() {
+			ways = append(ways, howToPutAgain(ctx, r.env, result.MissingKeys[0], p.Backup.Revision))
 		}
 	}
 	if r.rescue.isSaved() {
@@ -272,16 +282,45 @@ func describeMissing(count uint64, first []string) string {
 // longKey is the length at which a key is cut in a sentence, so that it fits on a row.
 const longKey = 60
 
+func describeOverwritten(p *backup.Plan) string {
+	var names []string
+	for _, c := range p.OverwrittenBy {
+		name := fmt.Sprintf("%s at revision %d", syntax.Quote(brief(c.KV.Key, longKey)), c.KV.ModRevision)
+		if c.KV.ModifiedBy != "" {
+			name += " by " + c.KV.ModifiedBy
+		}
+		names = append(names, name)
+	}
+	const text = "%s cannot be taken back, because of a later write: %s"
+	return fmt.Sprintf(text, words.Count(p.Overwritten, "key"), someOf(names, p.Overwritten))
+}
+
 // someKeys names the first of so many keys.
 func someKeys(first []string, count uint64) string {
 	var names []string
 	for _, key := range slices.Sorted(slices.Values(first)) {
 		names = append(names, syntax.Quote(brief(key, longKey)))
 	}
-	if others := count - uint64(len(names)); others > 0 {
-		names = append(names, fmt.Sprintf("%d more", others))
+	return someOf(names, count)
+}
+
+func someOf(first []string, count uint64) string {
+	if others := count - uint64(len(first)); others > 0 {
+		first = append(first, fmt.Sprintf("%d more", others))
 	}
-	return words.List(names)
+	return words.List(first)
+}
+
+// describeLeftOut says which keys a plan will leave out. It is "" if there are none.
+func describeLeftOut(p *backup.Plan) string {
+	var sentences []string
+	if p.Overwritten > 0 {
+		sentences = append(sentences, describeOverwritten(p)+".")
+	}
+	if p.Missing > 0 {
+		sentences = append(sentences, describeMissing(p.Missing, p.MissingKeys)+".")
+	}
+	return strings.Join(sentences, " ")
 }
 
 // planned is the part of an answer that all plans have.

@@ -9,15 +9,18 @@ import (
 	"kv/client/backup"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/keyfile"
 )
 
-// rescue saves the source of a revert in a file. A revert of several transactions can push its own source out of the
-// history. If it is then interrupted, the keys that it has not put yet would be lost for good. All methods work on nil,
+// rescue saves the source of a revert or an undo in a file. Such a plan of several transactions can push its own source
+// out of the history. If it is then interrupted, the keys that it has not put yet would be lost for good. All methods work on nil,
 // which stands for a plan whose source is elsewhere.
 type rescue struct {
 	keys     client.Range
 	revision uint64
-	file     string // "" unless the source is saved
+	// isPartial: the plan takes back only some changes, so no restore of the range may finish it.
+	isPartial bool
+	file      string // "" unless the source is saved
 }
 
 func (s *rescue) isSaved() bool { return s != nil && s.file != "" }
@@ -28,25 +31,49 @@ func (s *rescue) save(ctx context.Context, r *planRun) error {
 		return nil
 	}
 	env := r.env
-	// The file has the whole range, and not only the differences, because a restore deletes what its file lacks.
-	o := backup.Options{Keys: s.keys, Read: backup.Read{Revision: s.revision}, Progress: progress(env, "saved")}
-	file, err := env.Host.WriteTemp("kv-revert-*.kv", func(w io.Writer) error {
+	pattern, write := "kv-revert-*.kv", func(w io.Writer) error {
+		// The file has the whole range, and not only the differences, because a restore deletes what its file lacks.
+		o := backup.Options{Keys: s.keys, Read: backup.Read{Revision: s.revision}, Progress: progress(env, "saved")}
 		_, err := backup.Write(ctx, backup.Of(env.Client), w, o)
 		return err
-	})
+	}
+	if s.isPartial {
+		pattern, write = "kv-undo-*.jsonl", func(w io.Writer) error {
+			return keyfile.Write(w, keyfile.JSONLines, permanentPuts(r.plan))
+		}
+	}
+	file, err := env.Host.WriteTemp(pattern, write)
 	if err == nil || ctx.Err() != nil {
 		s.file = file
 		return err
 	}
+	keys := r.written[0]
 	words, flags := []string{"backup", "old.kv"}, []string{"-rev", fmt.Sprint(s.revision)}
-	if s.keys == client.Prefix(s.keys.From) {
-		words = append(words, flagIf(s.keys.From != "", s.keys.From)...)
+	if keys == client.Prefix(keys.From) {
+		words = append(words, flagIf(keys.From != "", keys.From)...)
 	} else {
-		flags = append(flags, rangeWords(s.keys)...)
+		flags = append(flags, rangeWords(keys)...)
 	}
-	const text = "so large a %s may push its source out of the history, and kv cannot save the source first: %v"
-	return kverr.Advise(fmt.Errorf(text, r.verb, err), fmt.Sprintf("Nothing was changed. Save the source with `%s`, then run `%s`.",
-		command.PasteLine(env.LineStart, words, flags), fileLine(env, "restore", "old.kv", "", nil)))
+	advice := "Nothing was changed. `" + command.PasteLine(env.LineStart, words, flags) + "` saves the old keys"
+	if s.isPartial {
+		advice += ". Run this again where kv can write to the temporary directory, which TMPDIR names."
+	} else {
+		advice += ", and `" + fileLine(env, "restore", "old.kv", "", nil) + "` then puts them back."
+	}
+	const text = "this %s is so large that it may push its source out of the history, and kv cannot save the source: %v"
+	return kverr.Advise(fmt.Errorf(text, r.verb, err), advice)
+}
+
+// permanentPuts yields the values that a plan puts without a lease. An import would make any other permanent.
+func permanentPuts(p *backup.Plan) keyfile.Records {
+	return func(yield func(backup.Record, error) bool) {
+		for d, err := range p.All() {
+			isPermanent := d.Kind == backup.Put && d.Lease == 0 && d.Expires.IsZero()
+			if (isPermanent || err != nil) && !yield(backup.Record{Key: d.Key, Value: d.Value}, err) {
+				return
+			}
+		}
+	}
 }
 
 // isSafe reports whether the history has the source, and room for all changes of the plan on top of what it holds.
@@ -69,6 +96,10 @@ func (s *rescue) isSafe(ctx context.Context, r *planRun) bool {
 
 // howToFinish is that of planRun.
 func (s *rescue) howToFinish(r *planRun) string {
+	if s.isPartial {
+		return "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it. If the history has lost the old values by then, `" +
+			fileLine(r.env, "import", s.file, "", nil) + "` puts them back"
+	}
 	return "`" + fileLine(r.env, "restore", s.file, "", flagIf(r.yes, "-y")) + "` finishes it"
 }
 

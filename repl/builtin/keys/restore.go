@@ -33,6 +33,7 @@ var restore = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		var r restoring
 		r.define(f, true)
+		r.defineIfRev(f)
 		defineAsIs(f, &r.asIs)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			r.env, r.file, r.prefix = env, args[0], command.First(args[1:])

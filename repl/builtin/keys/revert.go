@@ -2,8 +2,10 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"slices"
 
 	"kv/client"
 	"kv/client/backup"
@@ -20,17 +22,20 @@ var revert = &command.Command{
 		"election, nothing changes. A revision that is older than the history works only if `history KEY` still\n" +
 		"lists it.\n\n" +
 		"With -prefix, it works as `restore` does: it asks first, puts the keys that differ, and deletes newer\n" +
-		"keys unless they have a lease.\n" + planRules + "\n\n" + timeForms,
+		"keys unless they have a lease. With -by, it takes back only what that user has done since REV, and deletes\n" +
+		"the keys that the user has created. A key that somebody else has written afterwards is left out.\n" + planRules + "\n\n" + timeForms,
 	Example: "revert greeting 12",
 	MoreExamples: []string{
 		"revert user/ 12 -prefix -dry-run -prev -exit-code", "revert user/ 1s -prefix -y",
-		"revert user 12 -prefix -as-is -if-rev 12",
+		"revert user 12 -prefix -as-is -if-rev 12", "revert user/ 1s -prefix -by deploy",
 	},
 	Translate: rangeForKey(2),
 	New: func(f *flag.FlagSet) command.Run {
 		var r reverting
 		r.define(f, true)
+		r.defineIfRev(f)
 		defineAsIs(f, &r.asIs)
+		f.StringVar(&r.by, "by", "", "with -prefix, take back only the changes of `USER`")
 		prefix := f.Bool("prefix", false, "revert all keys that begin with KEY")
 		rangeOf := rangeFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -42,7 +47,7 @@ var revert = &command.Command{
 				line := command.PasteLine(env.LineStart, []string{"compare", args[0]}, []string{"-rev", args[1]})
 				return nil, kverr.Advise(command.Misuse("-dry-run needs -prefix"),
 					"`"+line+"` shows how one key has changed.")
-			case !*prefix && command.Given(f, "exit-code", "prev", "if-rev", "as-is"):
+			case !*prefix && command.Given(f, "exit-code", "prev", "if-rev", "as-is", "by"):
 				return nil, command.Misuse("of the flags, only -y works without -prefix")
 			case !*prefix:
 				return revertKey(ctx, env, args[0], to, r.yes)
@@ -60,14 +65,16 @@ type reverting struct {
 	planFlags
 	keys client.Range
 	asIs bool
+	by   string
 }
 
 // words returns the arguments and flags that stand for a range and a revision.
 func (r reverting) words(keys client.Range, revision uint64) (args, flags []string) {
+	flags = flagIf(r.by != "", "-by", r.by)
 	if keys != client.Prefix(keys.From) {
-		return []string{fmt.Sprint(revision)}, rangeWords(keys)
+		return []string{fmt.Sprint(revision)}, append(rangeWords(keys), flags...)
 	}
-	return []string{keys.From, fmt.Sprint(revision)}, append([]string{"-prefix"}, flagIf(r.asIs, asIs)...)
+	return []string{keys.From, fmt.Sprint(revision)}, slices.Concat([]string{"-prefix"}, flagIf(r.asIs, asIs), flags)
 }
 
 // run puts the keys of the range back.
@@ -90,18 +97,40 @@ func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, err
 		}
 		return nil, refusePrefix(keys.From, coversOthers(keys.From), storeHas(ctx, env, revision), line)
 	}
-	plan, err := backup.NewRevertPlan(ctx, env.Client, keys, revision, progress(env, "compared"))
+	plan, source, err := r.plan(ctx, env, revision)
 	env.Progress("")
 	if err != nil {
-		return nil, explainDenied(ctx, env, err)
+		return nil, explainAuthor(explainDenied(ctx, env, err))
 	}
-	if hasNoKeys(plan) && keys.From != "" {
-		return nil, command.NotFound("there are no keys %s, neither now nor at revision %d", which(keys), revision)
-	}
-	run := restoreRun(env, r.planFlags, plan, "revert", fmt.Sprintf("Back to revision %d:", revision))
+	run := restoreRun(env, r.planFlags, plan, "revert", source)
 	run.args, run.sourceFlags = r.words(keys, revision)
-	run.rescue = &rescue{keys: keys, revision: revision}
+	run.rescue = &rescue{keys: keys, revision: revision, isPartial: r.by != ""}
 	return run.run(ctx)
+}
+
+// plan compares the keys with their past. It also returns the beginning of the summary.
+func (r reverting) plan(ctx context.Context, env *command.Env, revision uint64) (*backup.Plan, string, error) {
+	if r.by == "" {
+		p, err := backup.NewRevertPlan(ctx, env.Client, r.keys, revision, progress(env, "compared"))
+		if err == nil && hasNoKeys(p) && r.keys.From != "" {
+			err = command.NotFound("there are no keys %s, neither now nor at revision %d", which(r.keys), revision)
+		}
+		return p, fmt.Sprintf("Back to revision %d:", revision), err
+	}
+	p, err := backup.NewUserRevertPlan(ctx, env.Client, r.keys, revision, r.by, progress(env, "compared"))
+	if err == nil && hasNoKeys(p) && p.Same+p.Overwritten == 0 { // the name may be misspelled
+		err = command.NotFound("%s has changed no keys %s after revision %d", syntax.Quote(r.by), which(r.keys), revision)
+	}
+	return p, fmt.Sprintf("To take back what %s has done after revision %d:", syntax.Quote(r.by), revision), err
+}
+
+// explainAuthor turns the error for -by in an open cluster into a refusal.
+func explainAuthor(err error) error {
+	if !errors.Is(err, client.ErrNotSecured) {
+		return err
+	}
+	refusal := command.Misuse("-by needs authors, which only a secured cluster records")
+	return kverr.Advise(refusal, "Leave -by out. `undo REV` takes back a single revision, and leaves all other writes alone.")
 }
 
 // revertKey puts one key back.

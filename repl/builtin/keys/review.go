@@ -112,8 +112,8 @@ func previewOf[T interface{ divergences() []divergence }](
 // verdict returns the negative answer of -dry-run, or nil.
 func (r review) verdict() error {
 	switch p := r.plan; {
-	case p.Missing > 0:
-		return &command.VerdictError{Text: describeMissing(p.Missing, p.MissingKeys) + "."}
+	case p.Missing+p.Overwritten > 0:
+		return &command.VerdictError{Text: describeLeftOut(p)}
 	case r.exitCode && p.Changes() > 0:
 		return &command.VerdictError{Text: words.Count(p.Changes(), "key") + " would change."}
 	}
@@ -158,10 +158,7 @@ func (r review) confirm() (bool, error) {
 	if others := r.plan.Changes() - uint64(len(newest)); others > 0 {
 		lines = append(lines, fmt.Sprintf("  and %d more, which -dry-run shows", others))
 	}
-	question := r.description()
-	if p := r.plan; p.Missing > 0 {
-		question += " " + describeMissing(p.Missing, p.MissingKeys) + "."
-	}
+	question := strings.TrimSpace(r.description() + " " + describeLeftOut(r.plan))
 	question += " " + strings.ToUpper(r.verb[:1]) + r.verb[1:] + "?"
 	return r.env.Confirm(strings.Join(append(lines, question), "\n")), nil
 }

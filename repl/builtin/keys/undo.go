@@ -1,156 +1,89 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
-	"slices"
-	"strings"
-	"time"
-	"unicode/utf8"
 
 	"kv/client"
 	"kv/client/backup"
 	"kv/internal/words"
-	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/session"
 )
 
-// An undo reads the old keys from the history. But a restore, an import or a copy of many transactions can push its own
-// first changes out of the history.
-
-// compactionWait is how long after a plan kv tries to find out whether the plan's first changes are compacted. A leader
-// begins a compaction within a tenth of a second.
-const compactionWait = 500 * time.Millisecond
-
-// undoCheck is what is known about the undo of a plan before the plan runs.
-type undoCheck struct {
-	*planRun
-	// isTooLarge: the plan has several transactions, and more changes than the history holds.
-	isTooLarge bool
-}
-
-// checkUndo warns at once if a plan replaces or deletes keys that the history may not keep. The warning is no question,
-// so scripts go on.
-func checkUndo(ctx context.Context, r *planRun) undoCheck {
-	p := r.plan
-	if p.Atomic() { // the history keeps its newest revision, however large that is
-		return undoCheck{planRun: r}
-	}
-	ctx, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	s, err := r.env.Client.Status(ctx, p.Present.Member)
-	check := undoCheck{r, err == nil && !p.FitsHistory(s)}
-	if losesKeys := p.Changes() > p.Added || len(r.written) > 1; check.isTooLarge && losesKeys {
-		r.env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
-			"If you may need the present keys, make a backup first.")
-	}
-	return check
-}
-
-// isGone is called after a plan of several transactions has run or was interrupted. It reports whether a member has
-// said that the keys from before the plan are compacted.
-func (u undoCheck) isGone(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), compactionWait)
-	defer cancel()
-	for {
-		_, err := countKeys(ctx, u.env, u.written[0], read{revision: u.plan.Present.Revision})
-		if err != nil || !u.isTooLarge {
-			return errors.Is(err, client.ErrCompacted)
-		}
-		time.Sleep(compactionWait / 10)
-	}
-}
-
-// revisionJump is how far a restore at least advances a cluster that never had a key, if it does. That compacts all
-// earlier revisions; see client.AdvanceRevision.
-const revisionJump = 1_000_000_000_000
-
-// note says how to undo a plan, also one that stopped on the way.
-func (u undoCheck) note(ctx context.Context, r backup.Result) {
-	if r.Put+r.Delete == 0 {
-		return
-	}
-	p, before := u.plan, u.plan.Present.Revision
-	if r.Transaction != 0 { // the undo then spares the writes that came while a person read the question
-		before = r.Transaction - 1
-	}
-	var how string
-	switch {
-	case r.Revision >= p.Present.Revision+revisionJump:
-		how = "The cluster had no keys before."
-	case !p.Atomic() && u.isGone(ctx):
-		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."
-	default:
-		how = undo(u.env, before, u.written...)
-		if p.AddedLeased > 0 { // a revert spares newer keys with a lease
-			how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
-		}
-		if p.Detached > 0 {
-			how += beyondUndo(ctx, u.env)
-		}
-	}
-	if !u.asks {
-		u.env.Note("%s", how)
-		return
-	}
-	u.env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
-}
-
-// noteDeleted says how to get back the keys of a range that the write with a revision has deleted.
-func noteDeleted(ctx context.Context, env *command.Env, n uint64, keys client.Range, revision uint64) {
-	if n > 0 {
-		env.Note("Deleted %s. %s", words.Count(n, "key"), undo(env, revision-1, keys)+beyondUndo(ctx, env))
-	}
-}
-
-// beyondUndo says, after a space, which keys an undo cannot bring back in this cluster. It is "" if there are none.
-func beyondUndo(ctx context.Context, env *command.Env) string {
-	ctx, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	s, err := env.Client.Status(ctx, "")
-	if err != nil || s.ClusterVersion >= kvv1.Version6 || env.Client.IsEtcd(ctx) {
-		return ""
-	}
-	return " Below cluster version 6, it cannot bring back keys that were put with -ttl."
-}
-
-// undo says how to bring the keys of some ranges back to a revision.
-func undo(env *command.Env, revision uint64, ranges ...client.Range) string {
-	var lines []string
-	var warning string
-	for _, keys := range ranges {
-		line, flags := []string{"revert", keys.From, fmt.Sprint(revision)}, []string{"-prefix"}
-		switch keys {
-		case only(keys.From):
-			flags = nil
-		case client.Prefix(""):
-			warning = " That also undoes all later writes."
-			if !session.IsAsked(env) {
-				flags = append(flags, "-y")
+// Undo is the command `undo`. The playground in a browser tab gives it a second form.
+var Undo = &command.Command{
+	Name: "undo", Args: "[REV]", Help: "Take back the changes of one revision.", Writes: true,
+	More: "`history PREFIX -prefix` shows the revisions. All other writes stay. If one of the keys was written since,\n" +
+		"nothing changes, unless -partial is given. A key that the revision has created is deleted, even if it has\n" +
+		"a lease. Locks and the end of a lease are not taken back. A person is asked first. You can undo an undo.\n" +
+		planRules,
+	Example:      "undo 12",
+	MoreExamples: []string{"undo 12 -dry-run -prev -exit-code", "undo 12 -partial -y"},
+	NotOnEtcd:    "use `revert PREFIX REV -prefix`",
+	New: func(f *flag.FlagSet) command.Run {
+		var flags planFlags
+		flags.define(f, true)
+		partial := f.Bool("partial", false, "leave the keys alone that were written since, and undo the others")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if len(args) == 0 {
+				return nil, errUndoWhat(env)
 			}
-		case client.Prefix(keys.From):
-			warning = " That also undoes all later writes under this prefix."
-			flags = append(flags, flagIf(endsInName(keys.From), asIs)...)
-		default:
-			warning = " That also undoes all later writes in this range."
-			line, flags = slices.Delete(line, 1, 2), rangeWords(keys)
+			revision, err := argument("REV", args[0], command.Uint[uint64])
+			if err = cmp.Or(err, flags.check()); err != nil {
+				return nil, err
+			}
+			plan, err := backup.NewUndoPlan(ctx, env.Client, revision, progress(env, "compared"))
+			env.Progress("")
+			if err != nil {
+				return nil, explainUndo(env, revision, err)
+			}
+			run := restoreRun(env, flags, plan, "undo", fmt.Sprintf("To take back revision %d:", revision))
+			run.args, run.sourceFlags = []string{fmt.Sprint(revision)}, flagIf(*partial, "-partial")
+			run.written, run.reviewed = []client.Range{enclosing(plan.Keys)}, nil
+			run.rescue = &rescue{revision: revision - 1, isPartial: true}
+			if plan.AllOrNothing = !*partial; plan.AllOrNothing && plan.Overwritten > 0 {
+				return nil, refuseOverwritten(run)
+			}
+			return run.run(ctx)
 		}
-		lines = append(lines, "`"+command.PasteLine(env.LineStart, line, flags)+"`")
-	}
-	return "To undo, until the history is compacted: " + strings.Join(lines, ", then ") + "." + warning
+	},
 }
 
-// enclosing returns a range that is easy to type, and has all keys from the first to the last of an import: that of
-// their common prefix, unless they are one key.
-func enclosing(keys client.Range) client.Range {
-	prefix := keys.From
-	if keys == only(prefix) {
-		return keys
+func errUndoWhat(env *command.Env) error {
+	err := command.Misuse("REV is missing")
+	return kverr.Advise(err, fmt.Sprintf("`%shistory '' -prefix` shows the revisions. "+
+		"In a lesson, `learn back` returns to the previous step.", env.LineStart))
+}
+
+// explainUndo adds the way on to the error of a revision that cannot be undone.
+func explainUndo(env *command.Env, revision uint64, err error) error {
+	switch {
+	case errors.Is(err, backup.ErrNothingToUndo):
+		refusal := command.Misuse("revision %d has only ended leases or changed locks", revision)
+		return kverr.Advise(refusal, "Such keys come back when their programs write them again.")
+	case errors.Is(err, client.ErrCompacted):
+		err = kverr.From(err).Withf("the history no longer has all changes of revision %d", revision)
+		return kverr.Advise(err, fmt.Sprintf("`%srevert PREFIX %d -prefix -dry-run` shows whether a folder can still "+
+			"be put back.", env.LineStart, revision-1))
+	case errors.Is(err, client.ErrUpgrading):
+		return kverr.Advise(err, fmt.Sprintf("Until then, `%srevert PREFIX %d -prefix` puts a folder back.",
+			env.LineStart, revision-1))
 	}
-	for !strings.HasPrefix(keys.To, prefix) || !utf8.ValidString(prefix) {
-		prefix = prefix[:len(prefix)-1]
+	return err
+}
+
+// refuseOverwritten returns the error of an undo whose keys were written since. It closes the plan.
+func refuseOverwritten(r *planRun) error {
+	p := r.plan
+	_ = p.Close() // an error concerns a temporary file that was deleted already
+	err := client.ErrConflict.Withf("%s", describeOverwritten(p))
+	if p.Changes() == 0 {
+		return err
 	}
-	return client.Prefix(prefix)
+	line := r.line(append([]string{"-partial"}, r.words()...)...)
+	return kverr.Advise(err, fmt.Sprintf("To undo only the other %s: `%s`", words.Count(p.Changes(), "key"), line))
 }

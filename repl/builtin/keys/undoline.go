@@ -1,0 +1,175 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"kv/client"
+	"kv/client/backup"
+	"kv/internal/words"
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
+	"kv/repl/session"
+)
+
+// An undo reads the old keys from the history. But a restore, an import or a copy of many transactions can push its own
+// first changes out of the history.
+
+// compactionWait is how long after a plan kv tries to find out whether the plan's first changes are compacted. A leader
+// begins a compaction within a tenth of a second.
+const compactionWait = 500 * time.Millisecond
+
+// undoCheck is what is known about the undo of a plan before the plan runs.
+type undoCheck struct {
+	*planRun
+	// isTooLarge: the plan has several transactions, and more changes than the history holds.
+	isTooLarge bool
+}
+
+// checkUndo warns at once if a plan replaces or deletes keys that the history may not keep. The warning is no question,
+// so scripts go on.
+func checkUndo(ctx context.Context, r *planRun) undoCheck {
+	p := r.plan
+	if p.Atomic() { // the history keeps its newest revision, however large that is
+		return undoCheck{planRun: r}
+	}
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	s, err := r.env.Client.Status(ctx, p.Present.Member)
+	check := undoCheck{r, err == nil && !p.FitsHistory(s)}
+	if losesKeys := p.Changes() > p.Added || len(r.written) > 1; check.isTooLarge && losesKeys {
+		r.env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
+			"If you may need the present keys, make a backup first.")
+	}
+	return check
+}
+
+// isGone is called after a plan of several transactions has run or was interrupted. It reports whether a member has
+// said that the keys from before the plan are compacted.
+func (u undoCheck) isGone(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), compactionWait)
+	defer cancel()
+	for {
+		_, err := countKeys(ctx, u.env, u.written[0], read{revision: u.plan.Present.Revision})
+		if err != nil || !u.isTooLarge {
+			return errors.Is(err, client.ErrCompacted)
+		}
+		time.Sleep(compactionWait / 10)
+	}
+}
+
+// revisionJump is how far a restore at least advances a cluster that never had a key, if it does. That compacts all
+// earlier revisions; see client.AdvanceRevision.
+const revisionJump = 1_000_000_000_000
+
+// note says how to undo a plan, also one that stopped on the way.
+func (u undoCheck) note(ctx context.Context, r backup.Result) {
+	if r.Put+r.Delete == 0 {
+		return
+	}
+	p, before := u.plan, u.plan.Present.Revision
+	if r.Transaction != 0 { // the undo then spares the writes that came while a person read the question
+		before = r.Transaction - 1
+	}
+	var how string
+	switch {
+	case r.Revision >= p.Present.Revision+revisionJump:
+		how = "The cluster had no keys before."
+	case !p.Atomic() && u.isGone(ctx):
+		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."
+	default:
+		how = undoLine(ctx, u.env, r.Transaction, u.written[0])
+	}
+	if how == "" {
+		how = revertLines(u.env, before, u.written...)
+		if p.AddedLeased > 0 { // a revert spares newer keys with a lease
+			how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
+		}
+		if p.Detached > 0 {
+			how += beyondUndo(ctx, u.env)
+		}
+	}
+	if !u.asks {
+		u.env.Note("%s", how)
+		return
+	}
+	u.env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
+}
+
+// noteDeleted says how to get back the n keys of some ranges that the write with a revision has deleted.
+func noteDeleted(ctx context.Context, env *command.Env, n, revision uint64, keys ...client.Range) {
+	if n > 0 {
+		how := undoLine(ctx, env, revision, keys[0])
+		if how == "" {
+			how = revertLines(env, revision-1, keys...) + beyondUndo(ctx, env)
+		}
+		env.Note("Deleted %s. %s", words.Count(n, "key"), how)
+	}
+}
+
+// undoLine says how to undo a revision with `undo`. It is "" if the revision is 0, or if that would need several
+// transactions. The revision has changed keys in a range.
+func undoLine(ctx context.Context, env *command.Env, revision uint64, keys client.Range) string {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	if revision == 0 || !backup.UndoIsAtomic(ctx, env.Client, revision, cmp.Or(keys.From, "\x00")) {
+		return ""
+	}
+	return fmt.Sprintf("To undo: `%sundo %d`.", env.LineStart, revision)
+}
+
+// beyondUndo says, after a space, which keys an undo cannot bring back in this cluster. It is "" if there are none.
+func beyondUndo(ctx context.Context, env *command.Env) string {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	s, err := env.Client.Status(ctx, "")
+	if err != nil || s.ClusterVersion >= kvv1.Version6 || env.Client.IsEtcd(ctx) {
+		return ""
+	}
+	return " Below cluster version 6, it cannot bring back keys that were put with -ttl."
+}
+
+// revertLines says how to bring the keys of some ranges back to a revision.
+func revertLines(env *command.Env, revision uint64, ranges ...client.Range) string {
+	var lines []string
+	var warning string
+	for _, keys := range ranges {
+		line, flags := []string{"revert", keys.From, fmt.Sprint(revision)}, []string{"-prefix"}
+		switch keys {
+		case only(keys.From):
+			flags = nil
+		case client.Prefix(""):
+			warning = " That also undoes all later writes."
+			if !session.IsAsked(env) {
+				flags = append(flags, "-y")
+			}
+		case client.Prefix(keys.From):
+			warning = " That also undoes all later writes under this prefix."
+			flags = append(flags, flagIf(endsInName(keys.From), asIs)...)
+		default:
+			warning = " That also undoes all later writes in this range."
+			line, flags = slices.Delete(line, 1, 2), rangeWords(keys)
+		}
+		lines = append(lines, "`"+command.PasteLine(env.LineStart, line, flags)+"`")
+	}
+	return "To undo, until the history is compacted: " + strings.Join(lines, ", then ") + "." + warning
+}
+
+// enclosing returns a range that is easy to type, and has all keys from the first to the last of an import: that of
+// their common prefix, unless they are one key.
+func enclosing(keys client.Range) client.Range {
+	prefix := keys.From
+	if keys == only(prefix) {
+		return keys
+	}
+	for !strings.HasPrefix(keys.To, prefix) || !utf8.ValidString(prefix) {
+		prefix = prefix[:len(prefix)-1]
+	}
+	return client.Prefix(prefix)
+}

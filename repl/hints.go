@@ -123,7 +123,7 @@ var shellHints = map[string]string{
 	"man COMMAND": "write `help COMMAND`",
 	"sleep TIME":  "to wait for something, write `expect COMMAND within TIME`",
 	"record":      "kv does not record scripts; the lines that you typed are in ~/.local/state/kv/history",
-	"tutorial": "write `learn`",
+	"tutorial":    "write `learn`",
 }
 
 func ownProgram(name string) string {

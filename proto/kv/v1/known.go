@@ -43,7 +43,9 @@ func (d *DeleteRequest) isKnown() bool {
 	return d != nil && len(d.unknownFields) == 0 && d.Range.isKnown() && d.RequestId.isKnown()
 }
 
-func (g *GetRequest) isKnown() bool { return g != nil && len(g.unknownFields) == 0 && g.Consistency == 0 }
+func (g *GetRequest) isKnown() bool {
+	return g != nil && len(g.unknownFields) == 0 && g.Consistency == 0
+}
 
 func (op *RequestOp) isKnown() bool {
 	return (op.GetPut().isKnown() || op.GetDelete().isKnown() || op.GetGet().isKnown()) && len(op.unknownFields) == 0

@@ -6,7 +6,8 @@
 // outcome is unknown only if the call's time is over before a member can say what became of the
 // write.
 //
-// Package concurrency has locks and elections. Package backup has files of keys.
+// Package mirror keeps a local copy of keys. Package concurrency has updates, registrations, locks and elections.
+// Package backup has files of keys.
 package client
 
 import (
@@ -133,8 +134,8 @@ func (c *Client) Close() error {
 
 // Reconnect makes the client forget its cluster, and use the one that is at the addresses of Dial now. Without it, a
 // client refuses a cluster that has replaced its own. Calls in progress are not sent to the new cluster, and clones
-// stay with the old one. Revisions and leases of the old cluster mean nothing in the new one, so end watches and
-// sessions first.
+// stay with the old one. Revisions and leases of the old cluster mean nothing in the new one, so close watches,
+// mirrors, sessions and registrations first. Reconnect checks nothing; to survive a restore, see WithReconnect.
 func (c *Client) Reconnect() { c.router.Forget() }
 
 // Addresses returns the client addresses of all known members, in the order in which a call tries

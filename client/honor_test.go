@@ -380,6 +380,7 @@ func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 			"WithConnectTimeout": client.WithConnectTimeout(time.Second),
 			"WithUnaryCalls":     client.WithUnaryCalls(), "WithEtcd": client.WithEtcd("", ""),
 			"WithTLS":         client.WithTLS(new(tls.Config)),
+			"WithReconnect":   client.WithReconnect(func(client.Replacement) bool { return true }),
 			"WithCredentials": client.WithCredentials(filepath.Join(t.TempDir(), "missing.pem")),
 			"WithLogger": client.WithLogger(slog.New(
 				slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelDebug}))),
@@ -402,7 +403,9 @@ func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 			"Login": connects("WithCredentials WithTLS", func(addresses []string, base []option, opts ...option) error {
 				return errorOf(client.Login(t.Context(), addresses, secret, append(base, opts...)...))
 			}),
-		}, "Login WithUnaryCalls", "Login WithEtcd") // a login is a unary call, and only a kv cluster has tokens
+		}, "Login WithUnaryCalls", "Login WithEtcd", // a login is a unary call, and only a kv cluster has tokens
+			// No cluster is replaced here; concurrency/reconnect_test.go does that.
+			"Dial WithReconnect", "Clone WithReconnect", "Login WithReconnect")
 	})
 }
 

@@ -65,7 +65,8 @@ func openPages[P any](ctx context.Context, c *Client, o readConfig, method strin
 }
 
 func (p *pages[P]) open(req proto.Message) error {
-	stream, err := route.Open[P](p.ctx, p.client.router, route.Options{At: p.at, Local: p.stale}, p.method, req)
+	o := route.Options{At: p.at, Local: p.stale, Cluster: p.header.GetClusterId()}
+	stream, err := route.Open[P](p.ctx, p.client.router, o, p.method, req)
 	if err == nil {
 		p.stream = stream
 	}

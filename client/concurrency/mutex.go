@@ -60,5 +60,5 @@ func (m *Mutex) Unlock(ctx context.Context) error { return m.queue.exit(ctx) }
 // the lock is still held, put Held in a transaction.
 func (m *Mutex) Token() uint64 { return m.queue.token() }
 
-// Held is the condition of a transaction that the lock is held.
+// Held is the condition of a transaction that the lock is held. It is false in any cluster but that of the session.
 func (m *Mutex) Held() client.Compare { return m.queue.isHeld() }

@@ -236,7 +236,9 @@ func (q *queue) isHeld() client.Compare {
 	if held.token == 0 {
 		return client.Compare{Key: q.name + "/", Field: client.FieldVersion, Relation: client.Less} // never true
 	}
-	return client.CreateRevisionIs(held.key, held.token)
+	condition := client.CreateRevisionIs(held.key, held.token)
+	condition.ClusterID = q.session.cluster
+	return condition
 }
 
 // token is 0 unless this is the holder. Once the session has ended, another session may be.

@@ -1,4 +1,5 @@
-// Package concurrency has locks and elections for programs that use the same kv cluster.
+// Package concurrency coordinates programs that use the same kv cluster. Update changes keys without losing the changes
+// of others, Register announces a program while it runs, and Mutex and Election let one program act at a time.
 package concurrency
 
 import (
@@ -29,13 +30,15 @@ var (
 // The session ends when its lease does. If the cluster cannot be reached, it ends when the lease
 // may have ended: its time to live after the start of the last successful renewal, by the local
 // monotonic clock. It also ends when a renewal finds that the cluster was replaced, as by a
-// restore, and when its Client is closed. From then on other sessions may hold its locks. A program
+// restore, and when its Client reconnects or is closed. From then on other sessions may hold its locks. A program
 // that was paused notices that late; see Mutex.Held for the protection against it.
 type Session struct {
 	client *client.Client
 	router *route.Router // of the client
 	lease  client.LeaseID
 	keys   atomic.Uint64 // the number in the last key that it has put into a queue
+	// cluster is the ID of the cluster that has the lease.
+	cluster string
 	// takenOver is the revision at which the session took over an existing lease; 0 for a new lease.
 	takenOver uint64
 
@@ -78,7 +81,7 @@ func NewSession(ctx context.Context, c *client.Client, ttl time.Duration, opts .
 		}
 		// Grant may have taken longer than the lease lasts, as in a failover. Only a renewal shows
 		// that it still exists.
-		renewed := time.Now()
+		renewed, left := time.Now(), s.router.Left()
 		k, err := c.KeepAlive(ctx, s.lease)
 		switch {
 		case errors.Is(err, client.ErrLeaseNotFound) && existing == 0:
@@ -92,8 +95,9 @@ func NewSession(ctx context.Context, c *client.Client, ttl time.Duration, opts .
 				s.takenOver = k.Revision
 				s.keys.Store(rand.Uint64N(1 << 62)) // a late deletion by the earlier owner must not hit a key of ours
 			}
+			s.cluster = k.ClusterID
 			s.start(renewed, k.TTL, s.renew)
-			s.endWithClient()
+			s.endWithClient(left)
 			return s, nil
 		}
 	}
@@ -105,14 +109,17 @@ func (s *Session) revokeUnused() {
 	s.router.Go(func(ctx context.Context) { _, _ = s.client.Revoke(ctx, s.lease) })
 }
 
-// endWithClient makes Client.Close end the session, whose lease can no longer be renewed then.
-func (s *Session) endWithClient() {
+// endWithClient makes Client.Close end the session, whose lease can no longer be renewed then. The session also
+// ends when left is closed: the client's new cluster may have the lease, but not the locks.
+func (s *Session) endWithClient(left <-chan struct{}) {
 	closed := client.ErrCanceled.Withf("cannot renew its lease").WithCause(client.ErrClosed).WithOutcome(client.NotDone)
 	lost := fmt.Errorf("%w: %w", ErrSessionLost, closed)
 	isOpen := s.router.Go(func(open context.Context) {
 		select {
 		case <-open.Done():
 			s.end(lost)
+		case <-left:
+			s.end(fmt.Errorf("%w: %w", ErrSessionLost, client.ErrClusterMismatch.Withf("the cluster was replaced")))
 		case <-s.ctx.Done():
 		}
 	})

@@ -113,8 +113,8 @@ func (r *Router) askSeeds(ctx context.Context, i *identification) {
 		r.Go(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, max(identifyTimeout, r.cfg.Timeout/3))
 			defer cancel()
-			h, err := r.headerOf(ctx, a)
-			answers <- answer{a, h, err}
+			status, err := r.statusOf(ctx, a)
+			answers <- answer{a, status.GetHeader(), err}
 		})
 	}
 	headers := make(map[string]*kvv1.Header)
@@ -142,8 +142,8 @@ func (r *Router) askSeeds(ctx context.Context, i *identification) {
 	r.members.identify(headers)
 }
 
-// headerOf asks an address for its status. The member there may belong to any cluster.
-func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, error) {
+// statusOf asks an address for its status. The member there may belong to any cluster.
+func (r *Router) statusOf(ctx context.Context, address string) (*kvv1.StatusResponse, error) {
 	c, e := r.pool.get(address)
 	if e != nil {
 		return nil, e
@@ -160,7 +160,7 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 		}
 		return nil, r.reconnectForNewKey(c, e)
 	}
-	return status.GetHeader(), nil
+	return status, nil
 }
 
 // Identify notes the headers of answers, which name the clusters of their addresses. Errors: the

@@ -41,6 +41,9 @@ func newQuestion() *question { return &question{began: time.Now(), done: make(ch
 // answered learns from the header of an answer, and asks for the members if that is due.
 func (r *Router) answered(address string, q *request, h *kvv1.Header) error {
 	newLeader, err := r.members.answered(address, q, h)
+	if err == nil {
+		r.succession.heard(h)
+	}
 	switch {
 	case err != nil, r.cfg.Anonymous:
 	case newLeader:

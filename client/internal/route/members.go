@@ -26,6 +26,7 @@ type members struct {
 	identification *identification // the last one
 	id             string          // of the cluster; "" while it is not known
 	mismatch       *kverr.Error    // clusters has more than one; nil if not
+	left           chan struct{}   // see Router.Left
 	// confirmed has the addresses whose answer has named the cluster id. A node that waits to join names none.
 	confirmed map[string]bool
 

@@ -29,7 +29,7 @@ type Stream[M any] struct {
 	beginWait func() (ended func(error))
 	// withEnd is Router.WithEnd for the context of the stream.
 	withEnd func(error) error
-	// heard is called with the header of each message. It is nil if the caller has named the member.
+	// heard is called with the header of each message.
 	heard func(*kvv1.Header)
 }
 
@@ -44,8 +44,11 @@ func Open[M any](ctx context.Context, r *Router, o Options, method string, req p
 	}
 	s := q.answer.(*Stream[M])
 	s.withEnd = func(err error) error { return r.WithEnd(ctx, err) }
-	if o.At == "" {
-		s.heard = func(h *kvv1.Header) { r.refreshMembers(s.Address, h, refreshAfterMessage) }
+	s.heard = func(h *kvv1.Header) {
+		r.succession.heard(h)
+		if o.At == "" {
+			r.refreshMembers(s.Address, h, refreshAfterMessage)
+		}
 	}
 	if method != kvv1.KV_Watch_FullMethodName && method != kvv1.Cluster_Events_FullMethodName {
 		s.beginWait = func() func(error) { return r.beginWait(ctx, s.Address) }
@@ -109,9 +112,7 @@ func (s *Stream[M]) Recv(timeout time.Duration) (_ *M, err error) {
 	late := !timer.Stop()
 	switch {
 	case err == nil:
-		if s.heard != nil {
-			s.heard(any(m).(Response).GetHeader())
-		}
+		s.heard(any(m).(Response).GetHeader())
 		return m, nil
 	case errors.Is(err, io.EOF):
 		return nil, io.EOF

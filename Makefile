@@ -68,7 +68,8 @@ race: ## run the tests with the race detector
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
 RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/storage ./node/fsm ./node/server \
-	./node/watch ./node/lease ./client ./client/concurrency ./client/internal/route ./internal/mux ./internal/requestid
+	./node/watch ./node/lease ./client ./client/concurrency ./client/mirror ./client/internal/route \
+	./internal/mux ./internal/requestid
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 

@@ -68,6 +68,7 @@ var restrictions = []struct {
 
 // pure has the packages that must stay small, each with all that it may import of the project.
 var pure = map[string][]string{
+	"kv/client/mirror":    {"kv/client", "kv/internal/wait", "kv/proto/kverr"},
 	"kv/node/fsm":         {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
 	"kv/node/replication": {"kv/node/clock", "kv/node/speed", "kv/internal/wait", "kv/proto/kv/v1", "kv/proto/kverr"},
 	"kv/repl/line":        {"kv/internal/...", "kv/repl/job"},

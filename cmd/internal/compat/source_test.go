@@ -23,7 +23,7 @@ import (
 // promised has the Go packages that are API, with the names that the manual shows. Nil stands for all exported names.
 var promised = map[string][]string{
 	"client": nil, "client/concurrency": nil, "client/backup": nil, "proto/kverr": nil, "proto/fault": nil,
-	"repl/kvtest": nil,
+	"client/mirror": nil, "repl/kvtest": nil,
 	"node/playground": {
 		"Open", "Config", "Config.Nodes", "Config.LikeEtcd", "Config.FreePorts",
 		"Cluster", "Cluster.Addresses", "Cluster.Close",
@@ -65,6 +65,9 @@ func TestGoNames(t *testing.T) {
 	source, broken := releaseSource(t), facts{}
 	apidiff, old := tool(t, "apidiff"), filepath.Join(t.TempDir(), "api")
 	for pkg := range promised {
+		if _, err := os.Stat(filepath.Join(source, pkg)); os.IsNotExist(err) { // it is newer than the release
+			continue
+		}
 		execute(t, source, []string{apidiff, "-w", old, "kv/" + pkg})
 		deprecated := deprecatedNames(t, filepath.Join(source, pkg))
 		for line := range strings.Lines(execute(t, repository, []string{apidiff, "-incompatible", old, "kv/" + pkg})) {

@@ -1,0 +1,195 @@
+package mirror_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+	"google.golang.org/grpc"
+
+	"kv/client"
+	"kv/client/mirror"
+	"kv/node"
+	"kv/node/nodetest/testsched"
+	"kv/node/playground"
+	"kv/proto/fault"
+	kvv1 "kv/proto/kv/v1"
+)
+
+func TestMain(m *testing.M) {
+	testsched.UseMemoryDir()
+	testsched.SkipSyncs()
+	goleak.VerifyTestMain(m)
+}
+
+// world is a cluster in virtual time, with a mirror of the prefix a/.
+type world struct {
+	*playground.Cluster
+	t      *testing.T
+	writer *client.Client
+	reader *client.Client // of the mirror
+	mirror *mirror.Mirror
+}
+
+func inWorld(t *testing.T, nodes int, test func(t *testing.T, w *world)) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		w := &world{t: t, Cluster: must(playground.Open(t.Context(), playground.Config{
+			Nodes: nodes, FreePorts: true,
+			Tune: func(cfg *node.Config) {
+				cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
+			},
+		}))}
+		defer w.Close()
+		options := []client.Option{client.WithDialOptions(testsched.DialOption(t)), client.WithTimeout(time.Minute)}
+		w.writer, w.reader = must(client.Dial(w.Addresses(), options...)), must(client.Dial(w.Addresses(), options...))
+		defer w.writer.Close()
+		defer w.reader.Close()
+		w.write(put("a/1", "old"), put("b", "outside"))
+		opening, cancel := context.WithCancel(t.Context())
+		w.mirror = must(mirror.Open(opening, w.reader, client.Prefix("a/")))
+		defer w.mirror.Close()
+		cancel()
+		test(t, w)
+	})
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func put(key, value string) client.Op { return client.OpPut(key, []byte(value)) }
+
+func (w *world) write(ops ...client.Op) (revision uint64) {
+	return must(w.writer.Txn(w.t.Context(), client.Txn{Then: ops})).Revision
+}
+
+func (w *world) wait(revision uint64) *mirror.Snapshot {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	defer cancel()
+	return must(w.mirror.Wait(ctx, revision))
+}
+
+func (w *world) expect(s *mirror.Snapshot, want string) {
+	w.t.Helper()
+	var pairs []string
+	for kv := range s.All() {
+		pairs = append(pairs, fmt.Sprintf("%s=%s", kv.Key, kv.Value))
+	}
+	if got := strings.Join(pairs, " "); got != want || s.Len() != len(pairs) {
+		w.t.Errorf("revision %d has %d keys, %q; want %q", s.Revision(), s.Len(), got, want)
+	}
+}
+
+func TestSnapshotNeverChanges(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		first := w.mirror.Snapshot()
+		kv, _ := first.Get("a/1")
+		clear(kv.Value)
+		for kv := range first.All() {
+			clear(kv.Value)
+		}
+		second := w.wait(w.write(client.OpDelete("a/1"), put("a/3", "x"), put("a/2", "")))
+		w.expect(w.wait(w.write(put("b", "still outside"))), "a/2= a/3=x")
+		w.expect(w.wait(w.write(client.OpDeleteRange(client.Range{}))), "")
+		w.expect(first, "a/1=old")
+		w.expect(second, "a/2= a/3=x")
+		if _, ok := second.Get("a/1"); ok {
+			t.Error("Get finds a deleted key")
+		}
+	})
+}
+
+func TestSnapshotsJoinChanges(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		var seen []*mirror.Snapshot
+		for s, err := range w.mirror.Snapshots(ctx) {
+			if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+				t.Error(err)
+			}
+			if len(seen) == 0 {
+				w.write(put("a/1", "new"))
+				w.wait(w.write(put("a/2", "new")))
+			}
+			w.write(put("b", "outside"))
+			seen = append(seen, s)
+		}
+		if len(seen) != 3 || seen[2] != nil {
+			t.Fatalf("got %d snapshots, want two and an error", len(seen))
+		}
+		w.expect(seen[0], "a/1=old")
+		w.expect(seen[1], "a/1=new a/2=new")
+	})
+}
+
+func TestIsCurrentOnlyWithAMajority(t *testing.T) {
+	inWorld(t, 3, func(t *testing.T, w *world) {
+		expectCurrent := func(when string, want bool) {
+			time.Sleep(10 * time.Second)
+			for range 100 {
+				if w.mirror.Current() != want || w.mirror.Err() != nil {
+					t.Fatalf("%s: current is %t, with the error %v", when, !want, w.mirror.Err())
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		must(0, w.Kill(t.Context(), "n1"))
+		expectCurrent("with two members", true)
+		must(0, w.Break(fault.Fault{Kind: fault.Isolate, Node: "n2"}))
+		expectCurrent("without a majority", false)
+		w.expect(w.mirror.Snapshot(), "a/1=old")
+		must(w.Heal())
+		expectCurrent("after the outage", true)
+		w.expect(w.wait(w.write(put("a/1", "new"))), "a/1=new")
+	})
+}
+
+func TestGoesOnAfterACompaction(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		compacted := make(chan struct{})
+		watchLate := func(
+			ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
+			open grpc.Streamer, opts ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			if method == kvv1.KV_Watch_FullMethodName {
+				<-compacted
+			}
+			return open(ctx, desc, cc, method, opts...)
+		}
+		late := w.reader.Clone(client.WithDialOptions(grpc.WithStreamInterceptor(watchLate)))
+		defer late.Close()
+		w.mirror = must(mirror.Open(t.Context(), late, client.Prefix("a/")))
+		defer w.mirror.Close()
+		w.write(client.OpDelete("a/1"))
+		last := w.write(put("a/2", "new"))
+		must(w.writer.Compact(t.Context(), last))
+		close(compacted)
+		w.expect(w.wait(last), "a/2=new")
+		w.expect(w.wait(w.write(put("a/3", "new"))), "a/2=new a/3=new")
+	})
+}
+
+func TestEndIsVisible(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		closed := must(mirror.Open(t.Context(), w.reader, client.Prefix("a/")))
+		closed.Close()
+		w.reader.Close()
+		for m, want := range map[*mirror.Mirror]error{closed: mirror.ErrClosed, w.mirror: client.ErrClosed} {
+			_, err := m.Wait(t.Context(), 1000)
+			<-m.Done()
+			if !errors.Is(err, want) || !errors.Is(m.Err(), want) || m.Current() {
+				t.Errorf("Wait returns %v and Err %v, want %v; current: %t", err, m.Err(), want, m.Current())
+			}
+			w.expect(m.Snapshot(), "a/1=old")
+		}
+	})
+}

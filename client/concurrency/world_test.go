@@ -45,7 +45,7 @@ func onKVAPI(t *testing.T, test func(t *testing.T, w *world)) {
 
 func newWorld(t *testing.T, nodes int, tune func(*node.Config), etcd bool) *world {
 	cluster := mustGet(playground.Open(t.Context(), playground.Config{
-		Nodes: nodes, Dir: t.TempDir(), FreePorts: true,
+		Nodes: nodes, Dir: t.TempDir(), FreePorts: true, Disposable: true,
 		Tune: func(cfg *node.Config) {
 			cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
 			if tune != nil {

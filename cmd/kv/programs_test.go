@@ -138,6 +138,42 @@ func TestLockWithoutRenewal(t *testing.T) {
 
 func TestWatchRuns(t *testing.T) { t.Parallel(); testWatchRuns(t, sharedCluster(t)) }
 
+func TestWatchState(t *testing.T) { t.Parallel(); testWatchState(t, sharedCluster(t)) }
+
+func TestWatchStateOnEtcd(t *testing.T) {
+	t.Parallel()
+	testWatchState(t, etcdtest.Start(t, 1, nil).Addresses[0])
+}
+
+func testWatchState(t *testing.T, address string) {
+	c, dir := dialEtcd(t, []string{address}), t.TempDir()
+	lease, err := c.Grant(t.Context(), time.Hour)
+	must(t, err)
+	must(t, errOf(c.Put(t.Context(), "state/leased", []byte("a\x00\xff"), client.WithLease(lease.ID))))
+	list := func() string { return call(t, "", "list", "state/", "-addr", address, "-o", "jsonl").out }
+	read := func(name string) string {
+		text, _ := os.ReadFile(filepath.Join(dir, name)) // it may not exist yet
+		return string(text)
+	}
+	line := "cd " + dir + "; cat >keys; echo ran | tee -a runs; until [ -e go ]; do sleep 0.05; done"
+	p := background(t, "watch", "state/", "-addr", address, "-timeout", "1m", "-state", "-run", line)
+	p.waitWritten(t, "ran")
+	if got, want := read("keys"), list(); got != want || want == "" {
+		t.Errorf("the first run got %q, want %q", got, want)
+	}
+	const changes = 50
+	for i := range changes {
+		put(t, c, fmt.Sprint("state/", i), "v")
+	}
+	must(t, os.WriteFile(filepath.Join(dir, "go"), nil, 0o600))
+	want := list()
+	waitFor(t, "a run with all keys", func() (bool, any) { return read("keys") == want, read("keys") })
+	runs := strings.Count(read("runs"), "ran")
+	if runs > changes/2 { // the last changes may still have been on their way
+		t.Errorf("%d runs for %d changes", runs, changes)
+	}
+}
+
 func TestWatchRunsOnEtcd(t *testing.T) {
 	t.Parallel()
 	testWatchRuns(t, etcdtest.Start(t, 1, nil).Addresses[0])

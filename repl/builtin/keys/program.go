@@ -26,7 +26,7 @@ const exitNotExecutable, exitNotFound = 126, 127
 type program struct {
 	line   string     // for sh
 	args   []string   // the words after --
-	series job.Series // of runForEach
+	series job.Series // of runForEach or runForStates
 }
 
 func programFlag(f *flag.FlagSet, help string) *program {

@@ -23,12 +23,16 @@ var watch = &command.Command{
 		"With -run, the program runs for one change after the other. It gets the value on standard input, and\n" +
 		"$KV_WATCH_TYPE (put or delete), $KV_WATCH_KEY, $KV_WATCH_VALUE and $KV_WATCH_REV; with -prev, also\n" +
 		"$KV_WATCH_PREV. If it fails, the watch ends with its exit code. To run a program without sh, write\n" +
-		"watch PREFIX -- PROGRAM ARGUMENT…",
+		"watch PREFIX -- PROGRAM ARGUMENT…\n\n" +
+		"With -state, the program runs at the start and after each change. It gets all keys of PREFIX on standard\n" +
+		"input, as list -o jsonl prints them, and their revision in $KV_WATCH_REV. Changes that come while it runs\n" +
+		"lead to one more run. -count then counts the runs.",
 	Example: "watch user/ -count 10",
 	MoreExamples: []string{
 		"watch user/ -from-rev 12 -prev -at n2",
 		"watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'",
 		"watch config/ -- systemctl reload app",
+		"watch config/ -state -count 1 -run 'wc -l'",
 	},
 	Translate: programAfterDashes,
 	New: func(f *flag.FlagSet) command.Run {
@@ -39,6 +43,7 @@ var watch = &command.Command{
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
 		program := programFlag(f, "run `PROGRAM` with sh for each change")
+		state := f.Bool("state", false, "give the program all keys, at the start and after changes")
 		chosen := filterFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			keys, err := chosen.keys(command.First(args))
@@ -47,6 +52,12 @@ var watch = &command.Command{
 			}
 			if err := program.check(env); err != nil {
 				return nil, err
+			}
+			if *state {
+				if err := checkState(f, program); err != nil {
+					return nil, err
+				}
+				return nil, program.runForStates(ctx, env, keys, count)
 			}
 			// A watch waits for a leader without a limit; this call fails if there is none.
 			now, err := countKeys(ctx, env, keys, read{at: *at, stale: chosen.stale})

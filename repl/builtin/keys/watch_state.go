@@ -1,0 +1,81 @@
+package keys
+
+import (
+	"bytes"
+	"context"
+	"flag"
+	"fmt"
+
+	"kv/client"
+	"kv/client/mirror"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// flagsForChanges are the flags of `watch` that choose or describe single changes.
+var flagsForChanges = []string{"from-rev", "prev", "at", "keys", "no-puts", "no-deletes", "stale", "progress"}
+
+// checkState refuses what `watch -state` cannot honor.
+func checkState(f *flag.FlagSet, p *program) error {
+	if !p.given() {
+		return command.Misuse("-state needs a program; give -run, or a program after --")
+	}
+	for _, name := range flagsForChanges {
+		if command.Given(f, name) {
+			return command.Misuse("-state gives the program the current keys, so it does not work with -%s", name)
+		}
+	}
+	return nil
+}
+
+// runForStates runs the program with all keys of a range, and again whenever they have changed. It ends when the
+// program fails, when ctx ends, or after count runs unless that is 0.
+func (p *program) runForStates(ctx context.Context, env *command.Env, keys client.Range, count uint64) error {
+	defer p.series.Close()
+	m, err := mirror.Open(ctx, env.Client, keys)
+	if err != nil {
+		return explainDenied(ctx, env, err)
+	}
+	defer m.Close()
+	runs := uint64(0)
+	for s, err := range m.Snapshots(ctx) {
+		if ctx.Err() != nil { // Ctrl-C is how a watch ends
+			return nil
+		}
+		if err == nil {
+			err = p.runForState(ctx, env, s)
+		}
+		runs++
+		if err != nil || runs == count {
+			return err
+		}
+	}
+	return nil
+}
+
+// runForState runs the program once.
+func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.Snapshot) error {
+	pairs := print.List[pair](func(yield func(pair, error) bool) {
+		for kv := range s.All() {
+			if !yield(existingPair(&kv), nil) {
+				return
+			}
+		}
+	})
+	var input bytes.Buffer
+	printer := print.Printer{Out: &input, Format: print.JSONLines}
+	if err := printer.Value(pairs, 0); err != nil {
+		return err
+	}
+	how := command.Program{In: &input, Series: &p.series}
+	for _, v := range new(event).variables() { // an outer watch may have set them
+		how.Variables = append(how.Variables, v.name)
+	}
+	how.Variables = append(how.Variables, fmt.Sprint("KV_WATCH_REV=", s.Revision()))
+	code, err := p.run(ctx, env, how)
+	if err != nil || code == 0 {
+		return err
+	}
+	text := fmt.Sprintf("the program ended with exit code %d for the keys of revision %d", code, s.Revision())
+	return &command.ScriptError{ExitCode: code, Text: text}
+}

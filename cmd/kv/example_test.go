@@ -28,7 +28,7 @@ the account has: fast was here
 `,
 	"counter":      `5 workers counted to 100; .*\n`,
 	"queue":        `3 workers took 12 of 12 jobs, and 0 of them twice\n`,
-	"config-watch": `loaded: map\[config/color:blue.*\]\nnow: map\[config/theme:dark\]\n`,
+	"config-watch": `loaded: config/color=blue.*\nnow: config/theme=dark\n`,
 	"leader-election": `(?:(?:ada|grace|barbara) is the leader; its write was done: true
 ){3}`,
 }

@@ -1,5 +1,5 @@
-// Command config-watch keeps a copy of a configuration up to date. It reads all settings
-// once, and watches them from the next revision on. So it misses no change in between.
+// Command config-watch keeps a copy of a configuration up to date. The mirror reads all
+// settings once, and then follows their changes, also when a member fails.
 package main
 
 import (
@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"kv/client"
+	"kv/client/mirror"
 	"kv/examples/internal/demo"
 )
 
@@ -23,58 +24,32 @@ func run(ctx context.Context, addresses []string) error {
 	if _, err := c.Put(ctx, prefix+"color", []byte("blue")); err != nil {
 		return err
 	}
-	config, revision, err := load(ctx, c)
+	config, err := mirror.Open(ctx, c, client.Prefix(prefix))
 	if err != nil {
 		return err
 	}
-	fmt.Println("loaded:", config)
-	if err := edit(ctx, c); err != nil {
-		return err
-	}
-	watch, err := c.Watch(ctx, client.Prefix(prefix), client.FromRevision(revision+1))
+	defer config.Close()
+	show("loaded:", config.Snapshot())
+
+	// Change two settings at once, as another program may do. The mirror never shows only one of the changes.
+	edit, err := c.Txn(ctx, client.Txn{Then: []client.Op{
+		client.OpDelete(prefix + "color"), client.OpPut(prefix+"theme", []byte("dark")),
+	}})
 	if err != nil {
 		return err
 	}
-	defer watch.Close()
-	for changes, err := range watch.All() {
-		if err != nil {
-			return err // after ErrCompacted, start again with load
-		}
-		for _, change := range changes.Changes {
-			config[change.KV.Key] = string(change.KV.Value)
-			if change.Deleted {
-				delete(config, change.KV.Key)
-			}
-		}
-		fmt.Println("now:", config)
-		if config[prefix+"theme"] != "" {
-			break
-		}
+	settings, err := config.Wait(ctx, edit.Revision) // to act on each change, range over config.Snapshots(ctx)
+	if err != nil {
+		return err
 	}
+	show("now:", settings)
 	return nil
 }
 
-// load returns all settings, and the revision at which it read them.
-func load(ctx context.Context, c *client.Client) (map[string]string, uint64, error) {
-	list, err := c.List(ctx, prefix)
-	if err != nil {
-		return nil, 0, err
+func show(title string, settings *mirror.Snapshot) {
+	fmt.Print(title)
+	for kv := range settings.All() {
+		fmt.Printf(" %s=%s", kv.Key, kv.Value)
 	}
-	config := map[string]string{}
-	for kv, err := range list.All() {
-		if err != nil {
-			return nil, 0, err
-		}
-		config[kv.Key] = string(kv.Value)
-	}
-	return config, list.Revision, nil
-}
-
-// edit changes two settings at once, as another program may do. A watch gets the changes of
-// a transaction together.
-func edit(ctx context.Context, c *client.Client) error {
-	_, err := c.Txn(ctx, client.Txn{Then: []client.Op{
-		client.OpDelete(prefix + "color"), client.OpPut(prefix+"theme", []byte("dark")),
-	}})
-	return err
+	fmt.Println()
 }

@@ -4,13 +4,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
-	"sync"
-	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/examples/internal/demo"
 )
 
@@ -24,52 +24,36 @@ func run(ctx context.Context, addresses []string) error {
 		return err
 	}
 	defer c.Close()
-	if _, err := c.Delete(ctx, key); err != nil {
+	if _, err := c.Put(ctx, key, []byte("0")); err != nil {
 		return err
 	}
-	var workers sync.WaitGroup
-	var conflicts atomic.Int64
-	failed := make([]error, 5)
-	for i := range failed {
-		workers.Go(func() {
+	var workers errgroup.Group
+	for range 5 {
+		workers.Go(func() error {
 			for range 20 {
-				if err := increment(ctx, c, &conflicts); err != nil {
-					failed[i] = err
-					return
+				if _, err := concurrency.Update(ctx, c, []string{key}, increment); err != nil {
+					return err
 				}
 			}
+			return nil
 		})
 	}
-	workers.Wait()
-	if err := errors.Join(failed...); err != nil {
+	if err := workers.Wait(); err != nil {
 		return err
 	}
 	got, err := c.Get(ctx, key)
 	if err != nil {
 		return err
 	}
-	fmt.Printf("5 workers counted to %s; %d writes came too late and were tried again\n", got.KV.Value, conflicts.Load())
+	fmt.Printf("5 workers counted to %s; no increment was lost\n", got.KV.Value)
 	return nil
 }
 
-// increment adds 1 to the number. It tries again after a conflict, and counts those.
-func increment(ctx context.Context, c *client.Client, conflicts *atomic.Int64) error {
-	for {
-		got, err := c.Get(ctx, key)
-		if err != nil {
-			return err
-		}
-		n, revision := 0, uint64(0) // those of a key that does not exist
-		if got.KV != nil {
-			if n, err = strconv.Atoi(string(got.KV.Value)); err != nil {
-				return err
-			}
-			revision = got.KV.ModRevision
-		}
-		_, err = c.Put(ctx, key, []byte(strconv.Itoa(n+1)), client.IfRevision(revision))
-		if !errors.Is(err, client.ErrConflict) {
-			return err
-		}
-		conflicts.Add(1)
+// increment adds 1 to the number. Update calls it again if another worker was faster.
+func increment(kvs []client.KeyValue) ([]client.Op, error) {
+	n, err := strconv.Atoi(string(kvs[0].Value))
+	if err != nil {
+		return nil, err
 	}
+	return []client.Op{client.OpPut(key, []byte(strconv.Itoa(n+1)))}, nil
 }

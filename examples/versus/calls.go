@@ -23,10 +23,11 @@ import (
 // callCommand as first argument makes this program the client of a row: CLIENT NAME.
 const callCommand = "call"
 
-// call is a row for the Go clients. Its size and given are as in row.
+// call is a row for the Go clients. Its size, growth and given are as in row.
 type call struct {
 	name     string
 	size     int
+	growth   int
 	given    string
 	kv, etcd func(c caller) (any, error) // etcd may be nil
 	times    int                         // the number of calls at any size of the data; 0 is $N
@@ -88,13 +89,16 @@ var calls = []call{
 		kv:   func(c caller) (any, error) { return c.LeaseIDs(c.ctx) },
 		etcd: func(c caller) (any, error) { return c.etcd.Leases(c.ctx) }},
 	{name: "Lock", size: 200, atOnce: true, given: nothing, kv: lock, etcd: lockOnEtcd},
+	{name: "Update", size: 200, times: 1, given: nothing, kv: count, etcd: countOnEtcd},
+	{name: "Mirror", size: 1000, growth: 100, times: 1, given: keys, kv: mirrorWith(0)},
+	{name: "Mirror, changes", size: 1000, growth: 100, times: 1, given: keys, kv: mirrorWith(mirroredChanges)},
 }
 
 // allRows returns commandRows and a row for each call. Those that share their keys come first.
 func allRows() []row {
 	rows := slices.Clone(commandRows)
 	for _, c := range calls {
-		r := row{kv: "call " + c.name, size: c.size, given: c.given}
+		r := row{kv: "call " + c.name, size: c.size, growth: c.growth, given: c.given}
 		if c.etcd != nil {
 			r.etcd = "etcd_call " + c.name
 		}

@@ -41,6 +41,8 @@ const (
 	getRow, listRow, jsonRow, csvRow = `kv get "$KEY"`, "kv list k/", "kv list k/ -o json", "kv list k/ -o csv"
 	watchRunRow, scriptRow           = "kv watch k/ -from-rev $((REV+1)) -count $N -run true", "kv repl -f puts.kv"
 	putRow, renewalRow               = "call Put", "call KeepAlive"
+	mirrorRow, mirrorChangesRow      = "call Mirror", "call Mirror, changes"
+	updateRow                        = "call Update"
 )
 
 // commandRows has the commands of kv. TestEachCommandHasARow names those that are missing, and says why.
@@ -66,6 +68,7 @@ var commandRows = []row{
 	{kv: "kv compare k/ -prefix -rev $((REV+1)) || test $? = 1"},
 	{kv: "kv watch k/ -from-rev $((REV+1)) -count $N",
 		etcd: `first $((3*N)) "$ETCDCTL" watch k/ --prefix --rev $((REV+1))`},
+	{kv: "kv watch k/ -state -count 1 -run 'wc -l'"},
 	{kv: "kv lease grant 1h", etcd: "etcdctl lease grant 3600"},
 	{kv: "kv lock job -- true", etcd: "etcdctl lock job true"},
 	{kv: "kv leader", etcd: "etcdctl endpoint status"},

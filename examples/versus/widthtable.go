@@ -38,6 +38,11 @@ func (r *results) timeGrowth(row, system string) float64 {
 	return max(r.growth(programMs, row, system), r.growth(totalMs, row, system))
 }
 
+// tenfoldGrowth is timeGrowth for each tenfold size, so that a row with a larger step can be compared with maxGrowth.
+func (r *results) tenfoldGrowth(w row, system string) float64 {
+	return math.Pow(r.timeGrowth(w.kv, system), 1/math.Log10(float64(max(w.growth, usualGrowth))))
+}
+
 // toEtcd returns the ratio of a quantity to that on etcd, at the large size.
 func (r *results) toEtcd(of func(cost) float64, row, system string) float64 {
 	return r.median(of, job{row, system, true}) / r.median(of, job{row, "etcd", true})
@@ -62,7 +67,7 @@ func (r *results) widthTables() (all []*table) {
 // rowTable begins with the row that is furthest from maxGrowth or maxShare.
 func (r *results) rowTable(rows []row, system string) *table {
 	miss := func(w row) float64 { // Compare takes NaN for the least number
-		misses := []float64{r.timeGrowth(w.kv, system) / maxGrowth, r.toEtcd(totalMs, w.kv, system) / maxShare}
+		misses := []float64{r.tenfoldGrowth(w, system) / maxGrowth, r.toEtcd(totalMs, w.kv, system) / maxShare}
 		return slices.MaxFunc(misses, cmp.Compare)
 	}
 	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(miss(b), miss(a)) })
@@ -79,7 +84,7 @@ func (r *results) rowTable(rows []row, system string) *table {
 		toEtcd := func(of func(cost) float64) string { return number("%.2f", r.toEtcd(of, w.kv, system)) }
 		t.rows = append(t.rows, []string{
 			strings.ReplaceAll(w.kv, "|", `\|`), fmt.Sprint(sizeOf(r.cfg, w, false), ", ", sizeOf(r.cfg, w, true)),
-			both(programMs), both(serversMs), both(peakMiB), number("%.1f", r.timeGrowth(w.kv, system)),
+			both(programMs), both(serversMs), both(peakMiB), number("%.1f", r.tenfoldGrowth(w, system)),
 			toEtcd(programMs), toEtcd(totalMs), toEtcd(peakMiB),
 		})
 	}
@@ -92,8 +97,12 @@ func (r *results) goalTable(rows []row, system string) *table {
 		t.rows = append(t.rows, []string{what, number("%.2f", ratio), fmt.Sprint(goal)})
 	}
 	total := func(row string) float64 { return r.median(totalMs, job{row, system, true}) }
+	mirroring := func(large bool) float64 { // without the first reading of the keys
+		return r.median(programMs, job{mirrorChangesRow, system, large}) -
+			r.median(programMs, job{mirrorRow, system, large})
+	}
 	steepest := slices.MaxFunc(rows, func(a, b row) int {
-		return cmp.Compare(r.timeGrowth(a.kv, system), r.timeGrowth(b.kv, system))
+		return cmp.Compare(r.tenfoldGrowth(a, system), r.tenfoldGrowth(b, system))
 	})
 	add("one get : etcdctl", r.toEtcd(programMs, getRow, system), 0.9)
 	add("list into a pipe : etcdctl", r.toEtcd(programMs, listRow, system), 0.5)
@@ -101,7 +110,9 @@ func (r *results) goalTable(rows []row, system string) *table {
 	add("list as CSV : etcdctl", r.toEtcd(programMs, csvRow, system), 1)
 	add("watch -run : etcdctl", r.toEtcd(programMs, watchRunRow, system), 1.5)
 	add("a renewal : a put, in the client and the servers", total(renewalRow)/total(putRow), 1)
-	add("the highest growth", r.timeGrowth(steepest.kv, system), maxGrowth)
+	add("a change in a mirror : one in a mirror of a hundredth of the keys", mirroring(true)/mirroring(false), 2)
+	add("an update by one of 32 workers : etcd's STM", r.toEtcd(totalMs, updateRow, system), maxShare)
+	add("the highest growth", r.tenfoldGrowth(steepest, system), maxGrowth)
 	add("peak memory of a script of puts : that of a fifth of them", r.growth(peakMiB, scriptRow, system), 1.5)
 	return t
 }

@@ -196,28 +196,70 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 		for l := (client.Lease{}); l.Remaining == l.TTL; time.Sleep(time.Millisecond) {
 			l = mustGet(w.other.LeaseInfo(ctx, lease))
 		}
-		const ofList = "KeysOnly CountOnly WithCount ModifiedBetween CreatedBetween Reverse Sorted Within "
+		const ofChanges = "After By "
+		const ofOrder = "WithCount ModifiedBetween CreatedBetween Reverse Sorted Within "
+		const ofList = ofChanges + ofOrder + "KeysOnly CountOnly "
+		const ofKeys = ofOrder + "Stale At AtRevision "
+		differences := func(d *client.Differences, err error) (any, error) {
+			if err != nil {
+				return nil, err
+			}
+			return itemsOf(d.All()), nil
+		}
+		var moot []string
+		if w.etcd { // which has neither call
+			moot = []string{
+				"RangeHistory After", "RangeHistory By", "RangeHistory Limit", "RangeHistory KeysOnly",
+				"DifferencesOf CountOnly",
+			}
+		}
 		tryEachOption(w, "ReadOption", map[string]option{
 			"Stale": client.Stale(), "AtRevision": client.AtRevision(2), "At": client.At("n9"),
 			"Limit": client.Limit(1), "KeysOnly": client.KeysOnly(), "CountOnly": client.CountOnly(),
 			"WithCount": client.WithCount(), "ModifiedBetween": client.ModifiedBetween(4, 0),
 			"CreatedBetween": client.CreatedBetween(0, 2), "Reverse": client.Reverse(),
 			"Sorted": client.Sorted(client.SortByModRevision), "Within": client.Within(client.Prefix("b")),
+			"After": client.After(3), "By": client.By("ann"),
 		}, map[string]optionCall[option]{
 			"Get": {refuses: ofList + "Limit", do: func(_ *world, c *client.Client, opts ...option) (any, error) {
 				r, err := c.Get(ctx, "a", opts...)
 				return []any{r.KV, r.Freshness}, err
 			}},
-			"List": {do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+			"List": {refuses: ofChanges, do: func(_ *world, c *client.Client, opts ...option) (any, error) {
 				l, err := c.List(ctx, "", opts...)
 				if err != nil {
 					return nil, err
 				}
 				return []any{itemsOf(l.All()), l.Count, l.Freshness}, nil
 			}},
-			"OpList": {refuses: "Stale At Within", do: func(w *world, c *client.Client, opts ...option) (any, error) {
-				return nestedOp(w, c, client.OpList(client.Range{}, opts...))
-			}},
+			"OpList": {
+				refuses: ofChanges + "Stale At Within",
+				do: func(w *world, c *client.Client, opts ...option) (any, error) {
+					return nestedOp(w, c, client.OpList(client.Range{}, opts...))
+				},
+			},
+			"RangeHistory": {
+				refuses: ofKeys + "CountOnly",
+				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+					h, err := c.RangeHistory(ctx, client.Range{}, opts...)
+					if err != nil {
+						return nil, err
+					}
+					return itemsOf(h.All()), nil
+				},
+			},
+			"Differences": {
+				refuses: ofKeys + "After Limit KeysOnly CountOnly",
+				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+					return differences(c.Differences(ctx, client.Range{}, 2, opts...))
+				},
+			},
+			"DifferencesOf": {
+				refuses: ofKeys + ofChanges + "Limit KeysOnly",
+				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+					return differences(c.DifferencesOf(ctx, 3, opts...))
+				},
+			},
 			"History": {
 				refuses: ofList + "AtRevision",
 				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
@@ -242,7 +284,7 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 					return h.Revision, err
 				},
 			},
-		})
+		}, moot...)
 	})
 }
 

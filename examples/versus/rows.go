@@ -34,6 +34,7 @@ const (
 	leases     = "call GrantID"
 	leasedKeys = "kv lease grant 1h -id 1; call Put, one lease"
 	largeValue = "yes | head -c $N >value"
+	oneChange  = keys + `; kv put "$KEY" changed >changed` // the file has the revision of that change
 )
 
 // The goals compare these rows.
@@ -43,6 +44,10 @@ const (
 	putRow, renewalRow               = "call Put", "call KeepAlive"
 	mirrorRow, mirrorChangesRow      = "call Mirror", "call Mirror, changes"
 	updateRow                        = "call Update"
+
+	sinceRow  = "read r <changed; kv compare k/ -prefix -since $((r-1)) || test $? = 1"
+	revertRow = "read r <changed; kv revert k/ $((r-1)) -prefix -y"
+	deleteRow = "kv delete k/ -prefix -y"
 )
 
 // commandRows has the commands of kv. TestEachCommandHasARow names those that are missing, and says why.
@@ -82,10 +87,16 @@ var commandRows = []row{
 
 	{kv: "kv put a - <value", etcd: "etcdctl put a <value", size: 100_000, given: largeValue},
 	{kv: "kv get a", etcd: "etcdctl get a", size: 100_000, given: largeValue + "; kv put a - <value"},
-	{kv: "kv delete k/ -prefix -y", etcd: "etcdctl del k/ --prefix", given: keys},
+	{kv: deleteRow, etcd: "etcdctl del k/ --prefix", given: keys},
 	{kv: "kv history a", size: 5000, given: versions},
 	{kv: "kv get a -rev 1ms", size: 5000, given: versions},
 	{kv: "kv revert k/ $((REV+N)) -prefix -y", size: 5000, given: "call Put; kv delete k/ -prefix -y"},
+	{kv: sinceRow, size: 100_000, given: oneChange},
+	{kv: revertRow, size: 100_000, given: oneChange},
+	{kv: "read r <changed; kv undo $r -y", given: oneChange},
+	{kv: "kv undo $((REV+1)) -y", size: 1000, given: keys},
+	{kv: "kv history k/ -prefix -limit 1", given: oneChange},
+	{kv: "kv history k/ -prefix -limit 0", size: 5000, given: "call Put"},
 	{kv: "kv compact $((REV+N)) -y", etcd: "etcdctl compaction $((REV+N)) --physical", size: 5000, given: versions},
 	{kv: "kv import keys.csv", given: nothing},
 	{kv: "kv export - -format yaml", size: 1000, given: keys},

@@ -112,6 +112,9 @@ func (r *results) goalTable(rows []row, system string) *table {
 	add("a renewal : a put, in the client and the servers", total(renewalRow)/total(putRow), 1)
 	add("a change in a mirror : one in a mirror of a hundredth of the keys", mirroring(true)/mirroring(false), 2)
 	add("an update by one of 32 workers : etcd's STM", r.toEtcd(totalMs, updateRow, system), maxShare)
+	add("compare -since, with one changed key : one get", total(sinceRow)/total(getRow), 3)
+	add("revert -prefix, with one changed key : one get", total(revertRow)/total(getRow), 3)
+	add("delete -prefix : that of a tenth of the keys, in the program", r.growth(programMs, deleteRow, system), 1.5)
 	add("the highest growth", r.tenfoldGrowth(steepest, system), maxGrowth)
 	add("peak memory of a script of puts : that of a fifth of them", r.growth(peakMiB, scriptRow, system), 1.5)
 	return t

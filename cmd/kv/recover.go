@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"kv/cmd/kv/internal/startadvice"
-	"kv/internal/safefile"
 	"kv/internal/moment"
+	"kv/internal/safefile"
 	"kv/internal/words"
 	"kv/node"
 	"kv/repl/command"

@@ -130,7 +130,7 @@ func ParseDuration(text string) (_ time.Duration, ok bool) {
 // Join returns the time that words begin with, and how many of the words it takes. That is more than one for
 // `2027-01-05 10:30 UTC` without quotes. If the words begin with no time, it is the first word.
 func Join(words []string) (text string, taken int) {
-	const mostWords = 3 // a date, a clock and a zone
+	const mostWords = 3                       // a date, a clock and a zone
 	if !strings.ContainsAny(words[0], ":-") { // the usual revision or duration
 		return words[0], 1
 	}

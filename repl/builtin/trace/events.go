@@ -3,12 +3,15 @@ package trace
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"kv/client"
+	"kv/internal/moment"
 	"kv/internal/words"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
@@ -33,11 +36,12 @@ var listEvents = &command.Command{
 			if *follow {
 				return followEvents(ctx, env.Client, member, *since)
 			}
-			r, err := readRecord(ctx, env.Client, member, *since)
+			r, err := readRecord(ctx, env.Client, member, since.within())
 			if err != nil {
 				return nil, err
 			}
-			if hidden := len(r.events) - newestEvents; *since == 0 && hidden > 0 {
+			r.events = slices.DeleteFunc(r.events, since.excludes)
+			if hidden := len(r.events) - newestEvents; since.within() == 0 && hidden > 0 {
 				r.events = r.events[hidden:]
 				env.Note("%s not shown; -since 1h shows those of the last hour",
 					words.Count(uint64(hidden), "earlier event"))
@@ -48,11 +52,39 @@ var listEvents = &command.Command{
 	},
 }
 
-func sinceFlag(f *flag.FlagSet) *time.Duration {
-	since := new(time.Duration)
-	command.Value(f, since, "since", "only the last `TIME`, such as 30s", command.Duration)
+// start is the value of -since. The zero value sets no limit.
+type start struct{ moment.Time }
+
+func sinceFlag(f *flag.FlagSet) *start {
+	since := new(start)
+	command.Value(f, &since.Time, "since", "begin at `TIME`, such as 30s or 10:30", func(text string) (moment.Time, error) {
+		t, err := command.Since(text)
+		if err == nil && t.At.After(time.Now()) {
+			err = errors.New("that is " + t.Describe(time.Now()))
+		}
+		return t, err
+	})
 	return since
 }
+
+// age returns how long before now the start is.
+func (s start) age(now time.Time) time.Duration {
+	if s.IsRelative() {
+		return s.Ago
+	}
+	return now.Sub(s.At)
+}
+
+// within returns the age of the events to ask the members for. A request may arrive late, so for an absolute time it
+// asks for more, and excludes tells which events to drop.
+func (s start) within() time.Duration {
+	if s.IsRelative() {
+		return s.Ago
+	}
+	return s.age(time.Now().Add(time.Minute))
+}
+
+func (s start) excludes(e client.Event) bool { return e.Time.Before(s.At) }
 
 // missing says that members did not answer.
 func missing(silent []string) string {

@@ -39,7 +39,7 @@ type eventID struct {
 }
 
 // followEvents returns the events of one member, or of all for "", as they happen.
-func followEvents(ctx context.Context, c *client.Client, member string, since time.Duration) (any, error) {
+func followEvents(ctx context.Context, c *client.Client, member string, since start) (any, error) {
 	members := []string{member}
 	if member != "" {
 		if _, err := c.Status(ctx, member); err != nil {
@@ -52,9 +52,9 @@ func followEvents(ctx context.Context, c *client.Client, member string, since ti
 		}
 		members = all.Names()
 	}
-	since = cmp.Or(since, backlog)
 	return print.Live[event](func(yield func(event, error) bool) {
-		follow(ctx, c, members, member == "", since, func(e client.Event) bool { return yield(eventOf(e), nil) })
+		show := func(e client.Event) bool { return since.excludes(e) || yield(eventOf(e), nil) }
+		follow(ctx, c, members, member == "", cmp.Or(since.within(), backlog), show)
 	}), nil
 }
 

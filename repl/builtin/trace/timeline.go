@@ -30,7 +30,7 @@ var showTimeline = &command.Command{
 				return nil, err
 			}
 			r.note(env)
-			return timelineOf(r, cmp.Or(*since, usualTimeline)), nil
+			return timelineOf(r, cmp.Or(since.age(r.now), usualTimeline)), nil
 		}
 	},
 }

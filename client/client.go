@@ -14,7 +14,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -140,7 +139,7 @@ func (c *Client) Reconnect() { c.router.Forget() }
 
 // Addresses returns the client addresses of all known members, in the order in which a call tries
 // them. The caller owns the slice.
-func (c *Client) Addresses() []string { return slices.Clone(c.router.Addresses()) }
+func (c *Client) Addresses() []string { return c.router.Names() }
 
 // Resolve waits until DNS has answered for all known members, for the client's timeout at most. Calls with a short
 // deadline then do not spend it on a lookup. No other call needs it.

@@ -36,12 +36,15 @@ type Dialer struct {
 	Patience time.Duration
 	// TCP makes the connections. Nil is one of this Dialer's own.
 	TCP *TCP
+	// LookedUp, if not nil, is called after each lookup, with the result of TCP.Several.
+	LookedUp func(addresses []string)
 
 	own      TCP
 	problem  atomic.Pointer[kverr.Error]
 	refusal  atomic.Pointer[kverr.Error]  // see Refusal
 	timeouts atomic.Int64                 // how often Patience was too short
 	name     atomic.Pointer[string]       // of the host; nil before the first dial, and for an IP address
+	address  atomic.Pointer[string]       // the name with its port; set before name
 	conn     atomic.Pointer[observedConn] // the last one
 }
 
@@ -103,7 +106,11 @@ func (d *Dialer) Resolve(ctx context.Context) (closed bool) {
 		return false
 	}
 	ips, err := d.tcp().resolve(ctx, *name)
-	if err != nil || c == nil {
+	if err != nil {
+		return false
+	}
+	d.noteLookup()
+	if c == nil {
 		return false
 	}
 	remote, ok := c.RemoteAddr().(*net.TCPAddr)
@@ -117,14 +124,21 @@ func (d *Dialer) Resolve(ctx context.Context) (closed bool) {
 	return true
 }
 
+func (d *Dialer) noteLookup() {
+	if address := d.address.Load(); address != nil && d.LookedUp != nil {
+		d.LookedUp(d.tcp().Several(*address))
+	}
+}
+
 func (d *Dialer) tcp() *TCP { return cmp.Or(d.TCP, &d.own) }
 
 func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 	host, _, _ := net.SplitHostPort(address)
 	if _, err := netip.ParseAddr(host); err != nil && host != "" {
+		d.address.Store(&address)
 		d.name.Store(&host)
 	}
-	c, err := d.tcp().Dial(ctx, address, d.patience())
+	c, err := d.tcp().dial(ctx, address, d.patience(), d.noteLookup)
 	if err != nil {
 		d.noteTimeout(err)
 		d.problem.Store(unreachable(err))

@@ -83,6 +83,11 @@ func (t *TCP) LookupHost(ctx context.Context, name string) ([]string, error) {
 // Dial connects to HOST:PORT. The timeout, unless it is 0, bounds the wait for each IP address. Only ctx bounds the
 // wait for DNS.
 func (t *TCP) Dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+	return t.dial(ctx, address, timeout, func() {})
+}
+
+// dial is Dial, and calls resolved between the lookup and the connection.
+func (t *TCP) dial(ctx context.Context, address string, timeout time.Duration, resolved func()) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -91,6 +96,7 @@ func (t *TCP) Dial(ctx context.Context, address string, timeout time.Duration) (
 	if err != nil {
 		return nil, err
 	}
+	resolved()
 	strategy := dialAny
 	if isLocalhost(host) {
 		strategy = dialLoopback

@@ -2,11 +2,15 @@ package route
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http/httptest"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -15,6 +19,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -33,11 +38,11 @@ type network struct {
 }
 
 // newNetwork starts a member of cluster "a" at 10.0.0.1 and 10.0.0.2, one of "b" at 10.0.0.3, and another gRPC server at
-// 10.0.0.4. The names db1 and db2 lead to the first two.
-func newNetwork(t *testing.T, delay time.Duration) *network {
+// 10.0.0.4. A server at 10.0.0.9 is frozen. The names db1 and db2 lead to the first two.
+func newNetwork(t *testing.T, delay time.Duration, options ...grpc.ServerOption) *network {
 	n := &network{delay: delay, listeners: make(map[string]*bufconn.Listener), ended: t.Context().Done()}
 	for i, cluster := range []string{"a", "a", "b", ""} {
-		s, l := grpc.NewServer(), bufconn.Listen(1<<16)
+		s, l := grpc.NewServer(options...), bufconn.Listen(1<<16)
 		if cluster != "" {
 			kvv1.RegisterClusterServer(s, statusServer{cluster: cluster})
 		}
@@ -45,6 +50,16 @@ func newNetwork(t *testing.T, delay time.Duration) *network {
 		go s.Serve(l)
 		t.Cleanup(s.Stop)
 	}
+	frozen := bufconn.Listen(1 << 16)
+	n.listeners["10.0.0.9:1"] = frozen
+	t.Cleanup(func() { frozen.Close() })
+	go func() {
+		for {
+			if _, err := frozen.Accept(); err != nil {
+				return
+			}
+		}
+	}()
 	n.names.Store("db1", "10.0.0.1")
 	n.names.Store("db2", "10.0.0.2")
 	return n
@@ -57,7 +72,7 @@ func (n *network) LookupHost(ctx context.Context, name string) ([]string, error)
 	case <-n.ended:
 	}
 	if ip, ok := n.names.Load(name); ok {
-		return []string{ip.(string)}, nil
+		return strings.Fields(ip.(string)), nil
 	}
 	return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 }
@@ -203,6 +218,54 @@ func TestRecoversFromWrongDNS(t *testing.T) {
 			n.names.Store("db2", "10.0.0.2")
 			if err := askStatus(t.Context(), r, tc.member); err != nil {
 				t.Errorf("%s, once DNS is right: %v", tc.name, err)
+			}
+		})
+	}
+}
+
+func TestNameOfSeveralMembers(t *testing.T) {
+	for ips, want := range map[string]error{
+		"10.0.0.9 10.0.0.2": nil, // the first one is frozen
+		"10.0.0.4 10.0.0.2": nil, // the first one is no member
+		"10.0.0.8 10.0.0.2": nil, // the first one is down
+		"10.0.0.1 10.0.0.3": kverr.ErrClusterMismatch,
+		"10.0.0.7 10.0.0.8": kverr.ErrUnreachable,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t, 0)
+			n.names.Store("all", ips)
+			r, began := n.router(t, 5*time.Second, "all:1"), time.Now()
+			err := askStatus(t.Context(), r, "")
+			if took := time.Since(began); !errors.Is(err, want) || (err == nil && took > attemptDelay) {
+				t.Errorf("%s: got %v after %v, want %v", ips, err, took, want)
+			}
+			if names := r.Names(); !slices.Equal(names, []string{"all:1"}) {
+				t.Errorf("%s: the addresses for others are %v", ips, names)
+			}
+			n.names.Store("all", "10.0.0.2 10.0.0.1")
+			time.Sleep(2 * time.Second)
+			_ = askStatus(t.Context(), r, "") // it may still report the old addresses, and begins to ask the new ones
+			time.Sleep(2 * time.Second)
+			if err := askStatus(t.Context(), r, ""); err != nil {
+				t.Errorf("%s: after DNS was corrected: %v", ips, err)
+			}
+		})
+	}
+}
+
+func TestAddressesOfANameNeedItsCertificate(t *testing.T) {
+	web := httptest.NewTLSServer(nil) // its certificate is for example.com
+	web.Close()
+	security := &tls.Config{RootCAs: x509.NewCertPool()}
+	security.RootCAs.AddCert(web.Certificate())
+	for name, want := range map[string]error{"example.com": nil, "other.test": kverr.ErrUntrusted} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t, 0, grpc.Creds(credentials.NewServerTLSFromCert(&web.TLS.Certificates[0])))
+			n.names.Store(name, "10.0.0.9 10.0.0.2")
+			r := n.router(t, 5*time.Second, name+":1")
+			r.cfg.TLS = security
+			if err := askStatus(t.Context(), r, ""); !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", name, err, want)
 			}
 		})
 	}

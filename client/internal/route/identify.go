@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"kv/internal/mux"
-	"kv/internal/quorum"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -107,38 +106,55 @@ func (r *Router) askSeeds(ctx context.Context, i *identification) {
 		header  *kvv1.Header
 		err     error
 	}
-	seeds := r.members.seeds
-	answers := make(chan answer, len(seeds))
-	for _, a := range seeds {
-		r.Go(func(ctx context.Context) {
-			ctx, cancel := context.WithTimeout(ctx, max(identifyTimeout, r.cfg.Timeout/3))
-			defer cancel()
-			status, err := r.statusOf(ctx, a)
-			answers <- answer{a, status.GetHeader(), err}
-		})
+	answers := make(chan answer)
+	var asked []string
+	// askOthers asks the seeds that were not asked yet. More of them appear when a name has been looked up.
+	askOthers := func() {
+		for _, a := range r.members.allSeeds() {
+			if slices.Contains(asked, a) {
+				continue
+			}
+			asked = append(asked, a)
+			r.Go(func(ctx context.Context) {
+				ctx, cancel := context.WithTimeout(ctx, max(identifyTimeout, r.cfg.Timeout/3))
+				defer cancel()
+				status, err := r.statusOf(ctx, a)
+				select {
+				case answers <- answer{a, status.GetHeader(), err}:
+				case <-i.done:
+				}
+			})
+		}
 	}
 	headers := make(map[string]*kvv1.Header)
 	var enough <-chan time.Time
-	for waiting := len(seeds); waiting > 0; waiting-- {
+	for isOver := false; !isOver; {
+		askOthers()
+		if len(headers)+len(i.failures) == len(asked) {
+			break
+		}
 		select {
+		case <-r.members.lookedUp:
 		case a := <-answers:
 			if a.err != nil {
 				i.failures = append(i.failures, failure{a.address, kverr.From(a.err)})
 				continue
 			}
 			i.answered, headers[a.address] = true, a.header
-			if len(headers) >= quorum.Majority(len(seeds)) {
+			if r.members.isMajority(maps.Keys(headers)) {
 				enough = time.After(majorityDelay)
 			} else {
 				enough = time.After(attemptDelay)
 			}
 		case <-enough:
-			waiting = 0
+			isOver = true
 		case <-ctx.Done():
-			waiting = 0
+			isOver = true
 		}
 	}
-	slices.SortFunc(i.failures, func(a, b failure) int { return slices.Index(seeds, a.address) - slices.Index(seeds, b.address) })
+	slices.SortFunc(i.failures, func(a, b failure) int {
+		return slices.Index(asked, a.address) - slices.Index(asked, b.address)
+	})
 	r.members.identify(headers)
 }
 
@@ -180,7 +196,8 @@ func (r *Router) Identify(headers map[string]*kvv1.Header) error {
 func (m *members) identify(headers map[string]*kvv1.Header) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, a := range m.seeds {
+	seeds := m.allSeedsLocked()
+	for _, a := range seeds {
 		if id := headers[a].GetClusterId(); id != "" { // a waiting node belongs to none
 			m.clusters[a] = id
 		}
@@ -193,8 +210,8 @@ func (m *members) identify(headers map[string]*kvv1.Header) {
 	if len(ids) == 1 && m.id == "" {
 		m.id = ids[0]
 	}
-	m.identified.Store(len(m.clusters) >= quorum.Majority(len(m.seeds)))
-	for _, a := range slices.Backward(m.seeds) { // the first one is preferred
+	m.identified.Store(m.isMajorityLocked(maps.Keys(m.clusters)))
+	for _, a := range slices.Backward(seeds) { // the first one is preferred
 		if h := headers[a]; h != nil {
 			m.applied.Store(max(m.applied.Load(), h.GetAppliedIndex()))
 			l := h.GetLeader()
@@ -209,7 +226,7 @@ func (m *members) identify(headers map[string]*kvv1.Header) {
 func (m *members) differentClusters() *kverr.Error {
 	var ids []string // in the order of the addresses
 	addresses := make(map[string][]string)
-	for _, a := range m.seeds {
+	for _, a := range m.allSeedsLocked() {
 		if id := m.clusters[a]; id != "" {
 			if addresses[id] == nil {
 				ids = append(ids, id)

@@ -19,8 +19,12 @@ const maxMembers = 48
 // members has the addresses of the cluster and its leader.
 type members struct {
 	seeds []string // the addresses that were given
+	// lookedUp tells an identification that behind has changed.
+	lookedUp chan struct{}
 
 	mu sync.Mutex // guards what follows
+	// behind has the addresses of the seeds that stand for several nodes; see seeds.go.
+	behind map[string][]string
 	// clusters are the cluster ids of the seeds, as far as they have answered.
 	clusters       map[string]string
 	identification *identification // the last one
@@ -65,6 +69,7 @@ func (m *members) join(other *members) {
 		other.mu.Lock()
 		defer other.mu.Unlock()
 		m.id, m.reached = other.id, maps.Clone(other.reached)
+		m.behind = maps.Clone(other.behind)
 		if m.reached[other.leader.Name] != "" {
 			m.noteLeaderLocked(other.leader, "") // nobody else uses m yet
 		}
@@ -98,7 +103,7 @@ func (m *members) order() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sorted == nil {
-		all := append([]string{m.towardsLeader(), m.last}, m.seeds...)
+		all := append([]string{m.towardsLeader(), m.last}, m.allSeedsLocked()...)
 		for _, one := range m.table {
 			all = append(all, m.at(one.name, one.address))
 		}
@@ -180,10 +185,13 @@ func (m *members) reachedBy(clusterID string) (addresses []string) {
 	}
 	for seed, id := range m.clusters {
 		if id == clusterID {
-			addresses = append(addresses, seed)
+			addresses = append(addresses, m.seedOfLocked(seed))
 		}
 	}
-	return slices.AppendSeq(addresses, maps.Keys(m.confirmed))
+	for address := range m.confirmed {
+		addresses = append(addresses, m.seedOfLocked(address))
+	}
+	return addresses
 }
 
 // locate notes what the answer to a request shows about an address. m.mu is held.

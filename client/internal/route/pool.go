@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,6 +42,7 @@ const (
 // without requests is closed by gRPC after half an hour.
 type pool struct {
 	cfg        *Config
+	members    *members
 	keyVersion atomic.Uint64 // see useKey; changed under mu
 
 	mu    sync.Mutex       // guards conns
@@ -74,7 +76,7 @@ func (p *pool) get(address string) (*conn, *kverr.Error) {
 	if p.cfg.Invalid != nil {
 		return nil, p.cfg.Invalid
 	}
-	c, err := newConn(address, p.cfg)
+	c, err := newConn(address, p.cfg, p.members)
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("cannot connect to %q: %v", address, err)
 	}
@@ -99,8 +101,12 @@ func (c *conn) close() {
 	c.renewals.Close()
 }
 
-func newConn(address string, cfg *Config) (*conn, error) {
+func newConn(address string, cfg *Config, m *members) (*conn, error) {
 	d := &dial.Dialer{TLS: dial.ForClientPort(cfg.TLS), Patience: dialPatience, TCP: cfg.TCP}
+	d.LookedUp = func(addresses []string) { m.noteLookup(address, addresses) }
+	if name := m.seedOf(address); name != address && d.TLS != nil && d.TLS.ServerName == "" {
+		d.TLS.ServerName, _, _ = net.SplitHostPort(name)
+	}
 	options := slices.Concat(d.Options(), []grpc.DialOption{
 		grpc.WithStatsHandler(kverr.SentHandler{}),
 		grpc.WithNoProxy(),              // proxies are for the web

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
+	"iter"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -88,8 +89,9 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 	attempt := func() (Cluster, error) {
 		var passing, wrong error
 		rounds++ // each has more time: a join takes about ten round trips
-		for _, addr := range addrs {
-			resp, err := r.askOne(ctx, addr, time.Duration(3*min(rounds, 4))*r.ElectionTimeout)
+		timeout := time.Duration(3*min(rounds, 4)) * r.ElectionTimeout
+		for addr := range r.each(ctx, addrs, timeout) {
+			resp, err := r.askOne(ctx, addr, timeout)
 			if err == nil {
 				return resp, nil
 			}
@@ -126,6 +128,23 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 		err = last
 	}
 	return resp, err
+}
+
+// each yields the addresses. In place of a name that stands for several nodes, it yields each of their addresses: the
+// first node may be frozen, or be the joining node itself. timeout bounds the wait for a lookup.
+func (r Request) each(ctx context.Context, addrs []string, timeout time.Duration) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, addr := range addrs {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			all := r.TCP.Each(ctx, addr)
+			cancel()
+			for _, one := range all {
+				if !yield(one) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // logRetry logs why an attempt has failed, with the advice of the error: a person can act while the node still tries.

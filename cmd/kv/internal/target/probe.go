@@ -121,13 +121,37 @@ func (p *prober) await(ctx context.Context, addresses []string) answers {
 	}
 }
 
+// handshake returns the answer at an address. If its name stands for several nodes, that is the first answer of any.
 func (p *prober) handshake(ctx context.Context, address string) answer {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	dialing, stop := context.WithTimeout(ctx, cmp.Or(p.timeout, defaultTimeout))
 	defer stop()
 	conn, err := p.tcp.Dial(dialing, address, p.patience)
 	if err != nil {
 		return answer{address: address, err: err}
 	}
+	nodes := p.tcp.Several(address)
+	all := make(chan answer, 1+len(nodes))
+	go func() { all <- p.shake(ctx, conn, address) }()
+	for _, node := range nodes {
+		go func() {
+			a := answer{address: address, isSilent: true} // like the connection to the name, if no node answers
+			if conn, err := p.tcp.Dial(dialing, node, p.patience); err == nil {
+				a = p.shake(ctx, conn, address)
+			}
+			all <- a
+		}()
+	}
+	a := <-all
+	for i := 0; i < len(nodes) && a.speaks() == noAnswer; i++ {
+		a = <-all
+	}
+	return a
+}
+
+// shake offers a handshake on a connection to an address, and closes the connection.
+func (p *prober) shake(ctx context.Context, conn net.Conn, address string) answer {
 	defer conn.Close()
 	a := answer{address: address}
 	probe := cmp.Or(p.config, new(tls.Config)).Clone()

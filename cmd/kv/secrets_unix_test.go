@@ -54,6 +54,10 @@ kv repl -c 'backup - -full > redirected.kv'
 kv backup full.kv -full
 : >replaced.kv
 kv backup replaced.kv -full -force
+kv export - billing/ -format env >.env
+kv repl -c 'export - billing/ > redirected.jsonl'
+: >replaced.json
+kv export replaced.json billing/ -force
 kv repl -c web >link.txt
 kv backup -dir backups -keep 7
 kv secret -from data/n1 >kv.secret

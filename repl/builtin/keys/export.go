@@ -14,6 +14,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/safefile"
 	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
@@ -69,6 +70,7 @@ var exportCommand = &command.Command{
 			}
 			var saved backup.Summary
 			write := func(w io.Writer) error {
+				safefile.KeepPrivate(w)
 				o, err := r.saving(ctx, env, client.Prefix(prefix))
 				if err != nil {
 					return err
@@ -108,6 +110,7 @@ var exportCommand = &command.Command{
 		}
 	},
 	Overwrites: true,
+	Secret:     func(line *command.Parsed) bool { return command.First(line.Args) == "-" },
 }
 
 // expiringChoices are the values of -expiring. Without the flag, an export refuses such keys.

@@ -53,6 +53,17 @@ func exported(t *testing.T, format keyfile.Format, keys map[string]string) (file
 	return file, names, want
 }
 
+// checkNothingRuns lets a shell read each line of .env by itself, because the shell may refuse some of the names.
+func checkNothingRuns(t *testing.T, shell string, keys map[string]string) {
+	t.Helper()
+	file, _, _ := exported(t, keyfile.Env, maps.Clone(keys))
+	const script = `while read -r line; do (eval "$line") 2>&1; done <"$1"; :`
+	got := program(t, shell, slices.Concat(shells[shell], []string{"-c", script, shell, file})...)
+	if slices.Contains(strings.Split(got, "\n"), "RUN") {
+		t.Errorf("%s has run a value of .env:\n%s", shell, got)
+	}
+}
+
 func checkSourced(t *testing.T, shell string, format keyfile.Format, keys map[string]string) {
 	t.Helper()
 	file, names, want := exported(t, format, keys)
@@ -93,6 +104,7 @@ func TestNamesInShells(t *testing.T) {
 					keys[name] = value
 				}
 				delete(keys, "LC_ALL") // bash takes the value, but warns of an unknown locale
+				checkNothingRuns(t, shell, keys)
 				checkSourced(t, shell, keyfile.Shell, keys)
 			}
 		})
@@ -125,8 +137,11 @@ func TestVariables(t *testing.T) {
 		{"NODE_OPTIONS", "--trace-warnings", `NODE_OPTIONS='--trace-warnings'`, "export NODE_OPTIONS="},
 		{"HISTSIZE", "500", "HISTSIZE='500'", "export HISTSIZE='500'"},
 		{"HISTSIZE", "a[$(id)]", "would evaluate", "would evaluate"},
-		{"path", "/data", "a variable of its own", "a variable of its own"},
-		{"PS4", "$(id)", "a variable of its own", "a variable of its own"},
+		{"path", "/data", "path='/data'", "a variable of its own"},
+		{"USERNAME", "ada", "USERNAME='ada'", "a variable of its own"},
+		{"UID", "1000", "UID='1000'", "a variable of its own"},
+		{"GID", "a[$(id)]", "would evaluate", "a variable of its own"},
+		{"PS4", "$(id)", "may run", "may run"},
 		{"A;id", "a", "only letters", "only letters"},
 		{"1A", "a", "only letters", "only letters"},
 		{"A", "\r", "carriage return", "carriage return"},

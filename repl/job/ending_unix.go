@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -41,8 +43,8 @@ type ending struct {
 
 // process is a process that has not ended.
 type process struct {
-	id, group int
-	name      string
+	id, group, session int
+	name               string
 }
 
 // tracksAll reports whether the job consists of all descendants of the program, and not only of its process group.
@@ -83,14 +85,22 @@ func (s *supervisor) handleLeftovers() {
 }
 
 // reportLeftovers tells that processes are about to be ended. A job whose work is cut off must not look like a success.
-// A process that has detached itself from the program's group, as gpg-agent does, is no part of that work.
+// A process that has detached itself, as gpg-agent does, is no part of that work.
 func (s *supervisor) reportLeftovers() {
-	const advice = ", which the program has left running. To let such a process finish, end the script with `wait`"
 	all := descendants()
-	own := slices.DeleteFunc(slices.Clone(all), func(p process) bool { return !s.isInOwnGroup(p) })
+	own := slices.DeleteFunc(slices.Clone(all), func(p process) bool { return !s.isWork(p) })
 	hasOwn := len(own) > 0
 	if len(all) == 0 { // this system does not show them
 		hasOwn = syscall.Kill(-s.Group, 0) == nil
+	}
+	advice := ", which the program has left running."
+	if hasOwn { // `wait` does not wait for a process that has detached itself
+		advice += " If it has work to finish, end the script with `wait`."
+	}
+	if s.Locked {
+		advice += " If it is a server that should go on, start it with `systemctl start`"
+	} else {
+		advice += " If it is a server that should go on, start it with `setsid`"
 	}
 	if hasOwn && s.status.ExitStatus() == 0 {
 		s.failure = "kv had to end " + describe(own) + advice
@@ -102,10 +112,14 @@ func (s *supervisor) reportLeftovers() {
 	printWarning("warning: kv ends " + describe(all) + advice + ".")
 }
 
-// isInOwnGroup reports whether a process of the job is in the job's group, or in a group that the program has made for
-// itself, as timeout(1) does.
-func (s *supervisor) isInOwnGroup(p process) bool {
-	return p.group == s.Group || (s.tracksAll() && p.group == s.endedProgram)
+// isWork reports whether a process is a part of the program's work: it is in the job's group, or, under a lock, in the
+// program's session. That includes a process with a group of its own, such as timeout(1).
+func (s *supervisor) isWork(p process) bool {
+	if !s.tracksAll() {
+		return p.group == s.Group
+	}
+	inherited, _ := unix.Getsid(0) // it cannot fail for this process
+	return p.session == inherited || p.session == s.endedProgram
 }
 
 // end begins to end the job. A later call can only shorten the grace.

@@ -158,6 +158,7 @@ func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	const short, child = 50 * time.Millisecond, "sleep 3600 &"
 	const detached = "setsid sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"
+	const grouped = "timeout 3600 sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"
 	locked := plan{Locked: true, Linger: short}
 	for name, c := range map[string]struct {
 		child        string
@@ -173,15 +174,19 @@ func TestLeftovers(t *testing.T) {
 		"the program is killed":     {child, syscall.SIGUSR1, "kill -s KILL $$", plan{Linger: time.Hour}, false, false},
 		"a success after a signal":  {child, syscall.SIGTERM, "exit 0", plan{Linger: time.Hour}, false, true},
 		"a detached helper":         {detached, syscall.SIGUSR1, "exit 0", locked, true, false},
+		"work in another group":     {grouped, syscall.SIGUSR1, "exit 0", locked, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if c.child == detached && runtime.GOOS != "linux" {
+			if c.child != child && runtime.GOOS != "linux" {
 				t.Skip("only on Linux does a job include a process that has left its group")
 			}
 			line := fmt.Sprintf("trap '' USR1 TERM; %s trap '%s' USR1 TERM; echo; wait", c.child, c.then)
 			last, warning := runPlan(t, line, c.plan, c.signal)
-			if strings.Contains(warning, "`wait`") != c.warns || strings.Contains(last.Failure, "`wait`") != c.fails {
+			forServer := map[bool]string{true: "`systemctl start`", false: "`setsid`"}[c.plan.Locked]
+			namesWait := strings.Contains(warning+last.Failure, "`wait`")
+			if strings.Contains(warning, forServer) != c.warns || strings.Contains(last.Failure, forServer) != c.fails ||
+				namesWait != ((c.warns || c.fails) && c.child != detached) {
 				t.Errorf("standard error has %q, and the last report is %+v", warning, last)
 			}
 		})

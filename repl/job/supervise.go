@@ -36,7 +36,7 @@ func Run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal) (code int
 // another reason.
 //
 // After the program has exited, the job's other processes have 10 s to finish. If one in the program's own group has
-// to be ended then, a program that has succeeded counts as failed.
+// to be ended then, or under a lock one in its session, a program that has succeeded counts as failed.
 func Supervise(ctx context.Context, cmd *exec.Cmd, terms Terms) (code int, err error) {
 	passed, seen := make(chan os.Signal, 8), make(chan os.Signal, 1)
 	signal.Notify(passed, endingSignals()...)

@@ -71,7 +71,8 @@ func descendants() []process {
 	return found
 }
 
-// readProcess reads /proc/ENTRY/stat, which begins with "ID (NAME) STATE PARENT GROUP". NAME may have any bytes.
+// readProcess reads /proc/ENTRY/stat, which begins with "ID (NAME) STATE PARENT GROUP SESSION". NAME may have
+// any bytes.
 func readProcess(entry string) (p process, parent int, ok bool) {
 	id, err := strconv.Atoi(entry)
 	if err != nil {
@@ -80,12 +81,13 @@ func readProcess(entry string) (p process, parent int, ok bool) {
 	stat, _ := os.ReadFile("/proc/" + entry + "/stat") // the process may just have ended
 	from, to := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')')
 	fields := bytes.Fields(stat[to+1:])
-	if from < 0 || to < from || len(fields) < 3 {
+	if from < 0 || to < from || len(fields) < 4 {
 		return p, 0, false
 	}
 	parent, _ = strconv.Atoi(string(fields[1]))
 	group, _ := strconv.Atoi(string(fields[2]))
-	return process{id, group, string(stat[from+1 : to])}, parent, true
+	session, _ := strconv.Atoi(string(fields[3]))
+	return process{id, group, session, string(stat[from+1 : to])}, parent, true
 }
 
 // stopCatchers counts the jobs that catch SIGTSTP.

@@ -61,7 +61,8 @@ func TestNoFlagIsIgnored(t *testing.T) {
 				t.Fatalf("%s: add valid values to sampleValues", name)
 			}
 			a, b := valid[0], valid[len(valid)-1]
-			repeats := c.Name == "node" || f.Name == "addr" || slices.Contains(mayRepeat, name)
+			repeats := c.Name == "node" || slices.Contains([]string{"addr", "o", "timeout"}, f.Name) ||
+				slices.Contains(mayRepeat, name)
 			if got := refusal(with+a, with+b); strings.Contains(got, "is given twice") == repeats {
 				t.Errorf("%s with %s and %s: %q", name, a, b, got)
 			}

@@ -49,7 +49,11 @@ func checkValue(known *flag.Flag, value string, written map[string]string) error
 	earlier, isRepeated := written[known.Name]
 	switch {
 	case value == "" && !Allows(known, Empty):
-		return Misuse("the value of -%s is empty; if it comes from a variable, set that variable", known.Name)
+		const text = "the value of -%s is empty; if it comes from a variable, set that variable, " +
+			"and otherwise leave the flag out"
+		return Misuse(text, known.Name)
+	case known.Name == "o", known.Name == "timeout":
+		return nil // they choose no data and no cluster, so the last value wins, and a line can override an alias
 	case !isRepeated || Allows(known, Repeated) || sameValue(known, earlier, value):
 		return nil
 	}

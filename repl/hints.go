@@ -6,6 +6,7 @@ package repl
 var keyHints = map[string]string{
 	"set":                   "to store a key, write `put KEY VALUE`; `help put` has its flags", // SET in upper case
 	"setex KEY TIME VALUE":  "write `put KEY VALUE -ttl TIME`",
+	"psetex KEY TIME VALUE": "write `put KEY VALUE -ttl TIME`, with a unit such as 500ms",
 	"setnx KEY VALUE":       "write `put KEY VALUE -if-absent`",
 	"getset KEY VALUE":      "write `put KEY VALUE -prev`",
 	"getdel KEY":            "write `delete KEY -prev`",

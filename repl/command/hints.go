@@ -27,6 +27,7 @@ func (t Table) FindHint(start string, words []string) Hint {
 				func(word string) bool { return word == strings.ToUpper(word) })
 			typed := strings.Join(words[:min(len(name), len(words))], " ")
 			if strings.EqualFold(typed, strings.Join(name, " ")) && len(typed) > len(best.Name) {
+				text = strings.Replace(text, "`put KEY VALUE`", "`"+PutLike(words[min(2, len(words)):])+"`", 1)
 				best = Hint{typed, t.startCommands(start, text), len(all) > 1 && len(words) >= len(all)}
 			}
 		}

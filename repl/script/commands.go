@@ -90,8 +90,12 @@ func notAKey(env *command.Env, args []string, _ *command.Command) (text, instead
 	if len(args) != 2 || strings.HasPrefix(args[1], "=") {
 		return "", ""
 	}
-	const format = "This sets the variable $%s of the shell, not a key. To store a key, write `%sput KEY VALUE`."
-	return fmt.Sprintf(format, args[0], env.LineStart), ""
+	const format = "This sets the variable $%s of the shell, not a key. To store a key, write `%s%s`."
+	var value []string
+	if st, err := single(args[1]); err == nil {
+		value = syntax.Texts(st.Words)
+	}
+	return fmt.Sprintf(format, args[0], env.LineStart, command.PutLike(value)), ""
 }
 
 // variable is a variable in the list of `set`.

@@ -110,6 +110,11 @@ var answersAsCode = []answerCase{
 	{"x; exit 9", `lock j -- sh -c "echo $v"`, ""},
 	{"x; exit 9", `lock j -- sh -c -e -- "echo $v"`, ""},
 	{"x; exit 9", `lock j -- sh -ce "echo $v"`, ""},
+	{"x; exit 9", `echo hi | sh -c "echo $v"`, ""},
+	{"x; exit 9", `echo hi |cat|/bin/bash -ec "echo $v"`, ""},
+	{"x; exit 9", `set r = echo hi | xargs sh -c "echo $v"`, ""},
+	{"x; exit 9", `echo hi > /dev/null && eval "echo $v"`, ""},
+	{"x; exit 9", `lock j -run 'sh -c "echo $v"'`, ""},
 }
 
 func TestAnswerNeverBecomesCode(t *testing.T) {

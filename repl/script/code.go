@@ -2,7 +2,6 @@ package script
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -30,17 +29,58 @@ func (s *Session) hasUnsafeAnswer(w syntax.Word) bool {
 // and texts are their values.
 func (s *Session) checkCode(st syntax.Statement, words []syntax.Word, texts []string, parsed command.Parsed) error {
 	for i, w := range words {
-		if parsed.Command.Wraps() || !s.hasUnsafeAnswer(w) || !isCode(texts[:i], texts[i], parsed) {
+		if parsed.Command.Wraps() || !isCode(texts[:i], texts[i], parsed) {
 			continue
 		}
-		text := fmt.Sprintf("%s has the answer of a command, which is not one plain word and would run as code",
-			st.Text[w.At:w.End])
-		if code := s.withVariables(w); !strings.HasPrefix(code, `"$`) { // otherwise the answer is the command itself
-			text += ". To pass it as text, write\n  " + st.Text[:w.At] + syntax.Quote(code) + st.Text[w.End:]
+		if s.hasUnsafeAnswer(w) {
+			return s.refuseCode(st, w)
 		}
-		return &syntax.Error{Text: text}
+		if !takesBlock(parsed.Command) {
+			if err := s.checkLineForSh(texts[i]); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// checkReader is checkCode for the words from a | or > on. sh puts in their variables, so the word after a further
+// `sh -c` has the answer as code.
+func (s *Session) checkReader(st syntax.Statement, words []syntax.Word) error {
+	texts := syntax.Texts(words)
+	for i, w := range words {
+		switch {
+		case !isCodeForSh(texts[:i]):
+		case s.hasUnsafeAnswer(w):
+			return s.refuseCode(st, w)
+		default:
+			if err := s.checkLineForSh(w.Text); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// checkLineForSh is checkReader for a line that sh gets in one word, as in -run 'sh -c "echo $v"'.
+func (s *Session) checkLineForSh(line string) error {
+	statements, _ := syntax.Parse(line) // sh has a larger language, and reports its own errors
+	for _, st := range statements {
+		if s.checkReader(st, st.Words) != nil { // its advice would be a part of the line only
+			return &syntax.Error{Text: fmt.Sprintf("in `%s`, the answer of a command is not one plain word and would "+
+				"run as code. Put the inner code in single quotes", words.Shorten(st.Text, 200))}
+		}
+	}
+	return nil
+}
+
+func (s *Session) refuseCode(st syntax.Statement, w syntax.Word) error {
+	text := fmt.Sprintf("%s has the answer of a command, which is not one plain word and would run as code",
+		st.Text[w.At:w.End])
+	if code := s.withVariables(w); !strings.HasPrefix(code, `"$`) { // otherwise the answer is the command itself
+		text += ". To pass it as text, write\n  " + st.Text[:w.At] + syntax.Quote(code) + st.Text[w.End:]
+	}
+	return &syntax.Error{Text: text}
 }
 
 // isCode reports whether a word is a transaction or a line for sh, after other words of a command.
@@ -48,17 +88,28 @@ func isCode(before []string, word string, parsed command.Parsed) bool {
 	if line, runs := parsed.Flags["run"]; runs {
 		return word == line || strings.HasSuffix(word, "-run="+line)
 	}
-	if slices.Contains(before, "--") && slices.ContainsFunc(before, isShell) { // as in `lock job -- sh -c "echo $v"`
-		return endsWithCodeOption.MatchString(strings.Join(before, "\x00"))
+	if slices.Contains(before, "--") && isCodeForSh(before) { // as in `lock job -- sh -c "echo $v"`
+		return true
 	}
 	return takesBlock(parsed.Command) && word == parsed.Args[0]
+}
+
+// isCodeForSh reports whether a shell runs the word that follows others: after its -c, or after eval.
+func isCodeForSh(before []string) bool {
+	line := strings.Join(before[max(0, len(before)-mostWords):], "\x00")
+	line = strings.ReplaceAll(line, "&&", "|")
+	line = strings.TrimLeft(line[strings.LastIndexByte(line, '|')+1:], "\x00") // the last command of a pipeline
+	last := strings.Split(line, "\x00")
+	return last[0] == "eval" || (slices.ContainsFunc(last, isShell) && endsWithCodeOption.MatchString(line))
 }
 
 // endsWithCodeOption matches words, joined by NUL, that end with the -c of a shell and any further options.
 var endsWithCodeOption = words.Regexp(`\x00-[a-z]*c[a-z]*(\x00-[-a-z]*)*$`)
 
-func isShell(program string) bool {
-	return slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh", "fish"}, path.Base(program))
+// isShell reports whether a word ends with the name of a shell, as do /bin/sh and $(sh.
+func isShell(word string) bool {
+	name := word[strings.LastIndexAny(word, "/(`=")+1:]
+	return slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh", "fish"}, name)
 }
 
 // withVariables returns the code in a word, so that the code itself reads the variables.

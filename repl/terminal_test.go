@@ -241,7 +241,7 @@ func TestWatchInTheBackground(t *testing.T) {
 	x.Press("watch users/\r")
 	x.Wait(`^Watching. You can type .*\n\[watch users/\] playground .*>$`)
 	x.Press("put users/eve 1\rget half")
-	x.Wait(`^OK .*\nput  users/eve  1  revision \d+  [\d:]+\n\[watch users/\] playground .*> get half`)
+	x.Wait(`^OK .*\nput  users/eve  1  revision \d+  \S+\n\[watch users/\] playground .*> get half`)
 	x.Press("\x03every 10ms echo tick\r") // the first Ctrl-C drops the line, and the second one ends the command
 	x.Wait(`^tick$`)
 	x.Press("\x03")

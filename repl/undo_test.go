@@ -110,7 +110,7 @@ func TestRevertOnCompactedHistory(t *testing.T) {
 	withTypist(t, 1, true, func(p *typist) {
 		p.isCompacted = true
 		p.types("put color blue; put other 1; put color oops", 0) // revisions 2 to 4
-		p.types("history color", 0, "2 just now blue")
+		p.types("history color", 0, "oops 2 2000-", " blue")
 		p.typesUnasked("revert color 1", print.ExitFailed, "compacted", "`revert color 2`")
 		p.pastes("")
 		p.types("expect get color == blue; put other 2; delete color", 0) // revisions 5 to 7

@@ -78,7 +78,11 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 
 		{"", "repl ADDR -f DIR/a.kv --f=DIR/b.kv", 2, "", "-f is given twice"},
 		{"", "lock ignored/l -run a -run b -addr ADDR -ttl x", 2, "", "-run is given twice"},
-		{"", "-o csv get ignored/z -addr ADDR -o plain", 2, "", "-o is given twice"},
+		{"", "-o csv -timeout 1m get ignored/z -addr ADDR -o plain -timeout 50s", 0, "1\n", ""},
+
+		{"", "put ignored/z -h -addr ADDR", 2, "", "nothing was done"},
+		{"", "repl ADDR --help", 2, "", "nothing was done"},
+		{"", "put -addr ADDR -h", 0, "*", ""},
 
 		{"", "repl -f DIR/arg.kv blue", 2, "", "write -- blue\n"},
 		{"", "repl -f DIR/arg.kv x=1", 2, "", "write -- x=1\n"},

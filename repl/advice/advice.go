@@ -3,7 +3,7 @@
 package advice
 
 import (
-	"cmp"
+	"context"
 	"flag"
 	"slices"
 
@@ -50,11 +50,11 @@ type Origin struct {
 // Run is the one step of advice. It calls run, unless the line could not be parsed or is refused:
 //
 //  1. It refuses words that would lose characters, and lookalikes of the syntax (quoting.go).
-//  2. It refuses a line that is valid but probably a mistake, and remarks on other valid lines (mistaken.go).
+//  2. It refuses a line that is valid but probably a mistake, and remarks on other valid lines (mistaken.go, stars.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
 //  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
 //  5. It tells a person in plain words that two clusters have met (twoclusters.go).
-func (l *Line) Run(unparsed error, run func() error) error {
+func (l *Line) Run(ctx context.Context, unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.warnOfVariables()
 	}
@@ -67,7 +67,10 @@ func (l *Line) Run(unparsed error, run func() error) error {
 	}
 	err := l.checkLoss(unparsed)
 	if err == nil {
-		err = cmp.Or(l.checkOverwrite(), l.checkStars())
+		err = l.checkOverwrite()
+	}
+	if err == nil {
+		err = l.checkStars(ctx)
 	}
 	if l.Single && l.Origin != nil {
 		err = l.doubtArguments(err)

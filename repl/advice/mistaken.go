@@ -81,44 +81,6 @@ func (l *Line) checkOverwrite() error {
 	return refusal(text + "If you mean the " + what + ", write" + l.suggest(line))
 }
 
-// checkStars refuses a prefix that ends with a star, which is no wildcard there. It also refuses such a key in a
-// command that could write all keys with a prefix.
-func (l *Line) checkStars() error {
-	line, ok := l.withoutStars()
-	getsKey := strings.HasPrefix(l.Command.Args, command.Key) && !l.Command.Writes
-	if !ok || (getsKey && !command.Given(l.Flags, "prefix")) {
-		return nil
-	}
-	return refusal(starIsText + l.suggest(line) +
-		"\nIf the * belongs to the key, write -- before it, or = between a flag and its value.")
-}
-
-const starIsText = "* is an ordinary character here, not a wildcard. For all keys with this prefix, write"
-
-// withoutStars returns the line for all keys with a prefix, if a key or a prefix ends with a star.
-func (l *Line) withoutStars() (line string, ok bool) {
-	st := l.Statement
-	line = st.Text
-	for i := min(arguments(st), mostWords) - 1; i > 0 && !l.Command.Wraps(); i-- { // backwards, so that spans hold
-		w := st.Words[i]
-		prefix := strings.TrimRight(w.Text, "*")
-		if prefix == w.Text || strings.ContainsAny(prefix, "*?") || w.Variables() != nil || l.isAfterDashes(i) {
-			continue
-		}
-		word := syntax.Quote(prefix)
-		switch name := l.expects(st, i); {
-		case name == command.Key && l.Flags != nil && l.Flags.Lookup("prefix") != nil:
-			if !command.Given(l.Flags, "prefix") {
-				word += " -prefix"
-			}
-		case name != command.Prefix:
-			continue
-		}
-		line, ok = line[:w.At]+word+line[w.End:], true
-	}
-	return line, ok
-}
-
 // unquotedJSON matches what the shell of the operating system makes of {"a":1}.
 var unquotedJSON = words.Regexp(`^\[?\{\w+:[^"]*\}\]?$`)
 
@@ -162,7 +124,7 @@ func (l *Line) remark() {
 			l.say(text)
 		}
 	}
-	if line, ok := l.withoutStars(); ok { // `get` fails by itself if there is no such key
+	if line, ok := l.withoutStars(); ok && !c.Writes { // `get` fails by itself if there is no such key
 		l.Env.Note("%s", starIsText+l.suggest(line))
 	}
 }

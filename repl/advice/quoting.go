@@ -43,6 +43,14 @@ func (l *Line) checkLoss(unparsed error) error {
 		return unparsed // addInstead puts quotes around all words of the value
 	case loss.Kind == syntax.NotUTF8:
 		return refusal(loss.Why)
+	case isLookalike(loss) && unparsed != nil && !l.fitsCommand(meant):
+		return unparsed // the curly quotes are a part of a longer text, which addInstead puts in quotes
+	case loss.Kind == syntax.Guillemets:
+		return refusal(loss.Why + ". To keep it in the text, write" + l.suggest(meant) +
+			"\nIf it stands for a quote, write \" in its place.")
+	case loss.Kind == syntax.ForeignEscape:
+		return refusal(loss.Why + ". For the text that bash would read, write" + l.suggest(meant) +
+			"\nTo keep each backslash, put the text in single quotes.")
 	case loss.Kind == syntax.Lookalike:
 		return refusal(loss.Why + ". If it came from copying the line, write" + l.suggest(meant) +
 			"\nIf it belongs to the text, put the text in single quotes.")
@@ -51,6 +59,20 @@ func (l *Line) checkLoss(unparsed error) error {
 	}
 	return refusal(loss.Why + ". To keep each backslash, write" + l.suggest(meant) +
 		"\nOtherwise write" + l.suggest(asIs))
+}
+
+func isLookalike(loss syntax.Loss) bool {
+	return loss.Kind == syntax.Lookalike || loss.Kind == syntax.Guillemets
+}
+
+// fitsCommand reports whether a line has no more arguments than its command takes.
+func (l *Line) fitsCommand(line string) bool {
+	statements, err := syntax.Parse(line)
+	if err != nil || len(statements) != 1 || l.Command == nil {
+		return true
+	}
+	_, parsed, err := l.Command.Parse(commandWords(statements[0])[len(strings.Fields(l.Command.Name)):], l.Common)
+	return err == nil || len(parsed.Args) <= len(command.ParseSignature(l.Command.Args))
 }
 
 // mend returns the first loss in the first n words of a statement, and two ways to write the statement without a loss:
@@ -68,11 +90,14 @@ func (l *Line) mend(st syntax.Statement, n int) (first syntax.Loss, meant, asIs 
 		case w.Loss.Kind == syntax.LostBackslash:
 			doubled, _ := syntax.Parse(w.Loss.Meant) // it is one word
 			return doubled[0].Words[0].Requoted()
-		case w.Loss.Kind == syntax.Lookalike, first.Kind == syntax.Lookalike && !w.Quoted: // also the closing quote
-			return syntax.WithoutLookalikes(written)
+		case w.Loss.Kind == syntax.ForeignEscape:
+			return syntax.Quote(w.Loss.Meant)
 		}
 		return written
 	})
+	if end := st.Words[n-1].End; isLookalike(first) { // a text in curly quotes may have several words
+		meant = syntax.WithoutLookalikes(st.Text[:end]) + st.Text[end:]
+	}
 	if first.Kind == syntax.LostQuotes && !strings.ContainsAny(first.Meant[len(first.Meant)-1:], "}]") {
 		if quoted, _, _ := syntax.QuoteJSON(st.Text); quoted != st.Text { // the JSON has several words
 			meant = quoted
@@ -110,12 +135,14 @@ func (l *Line) mendBlock() (first syntax.Loss, meant, asIs string) {
 	if first.Kind == 0 {
 		return first, "", ""
 	}
+	return first, l.withBlock(allMeant), l.withBlock(allAsIs)
+}
+
+// withBlock returns the statement of a transaction with other lines.
+func (l *Line) withBlock(lines []string) string {
 	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))
-	with := func(lines []string) string {
-		words := []string{l.Command.Name, syntax.Quote(strings.Join(lines, "; "))}
-		return strings.Join(append(words, flags...), " ")
-	}
-	return first, with(allMeant), with(allAsIs)
+	words := []string{l.Command.Name, syntax.Quote(strings.Join(lines, "; "))}
+	return strings.Join(append(words, flags...), " ")
 }
 
 // arguments returns how many words of a statement stand before the text for another program.

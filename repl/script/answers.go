@@ -91,6 +91,17 @@ func (s *Session) expandFor(c *command.Command, words []syntax.Word, inTransacti
 	return texts, nil
 }
 
+// checkHelp refuses -help in a script if the command has arguments, too. In `kv put pw "$v"`, the value may be -h, and
+// the script must not take the help for a success.
+func (s *Session) checkHelp(c *call, words []string) error {
+	_, others := command.SplitFlags(c.flags, words)
+	if len(others) < 2 || s.typed() || (s.Single && s.ByPerson) {
+		return nil
+	}
+	return &command.UsageError{Command: c.Command, Text: "nothing was done, because -h and -help ask for help. " +
+		"To pass such a word as text, write the flags first, then --, and then the arguments"}
+}
+
 // checkLine refuses a line of a transaction in which an answer would act as a flag. The flags of such a line are among
 // those of the command with its name.
 func (s *Session) checkLine(words []syntax.Word) error {

@@ -26,7 +26,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	env.Screen = s.Out.Format == print.Table
 
 	observed := &session.Command{Env: &env, Text: st.Text, Refused: true}
-	c, err := s.execute(&env, st, from, func(c *call) error {
+	c, err := s.execute(ctx, &env, st, from, func(c *call) error {
 		observed.Parsed, observed.Refused, c.out = c.parsed, false, out
 		ctx := session.AllowBackground(ctx, alone && s.canRunInBackground(c))
 		return s.attend(ctx, observed, c, func() time.Duration { return time.Since(result.Began) })
@@ -111,7 +111,7 @@ func (s *Session) canRunInBackground(c *call) bool {
 // execute parses a statement, and hands the call to run in the step of advice. from is nil for a statement that another
 // command runs.
 func (s *Session) execute(
-	env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
+	ctx context.Context, env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
 ) (*call, error) {
 	if err := s.checkLimits(st); err != nil {
 		return new(call), err
@@ -127,5 +127,5 @@ func (s *Session) execute(
 		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err,
 		Typed: s.typed(), Single: s.Single, NoNode: s.Connection().NoNode,
 	}
-	return c, line.Run(err, func() error { return run(c) })
+	return c, line.Run(ctx, err, func() error { return run(c) })
 }

@@ -3,6 +3,7 @@ package syntax
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -16,7 +17,8 @@ type Loss struct {
 	Kind LossKind
 	// Why is a clause for an error.
 	Why string
-	// Meant is the word that keeps the backslashes, or the text that has its quotes. It is "" for the other kinds.
+	// Meant is the word that keeps the backslashes, or the text that has its quotes. For a ForeignEscape, it is the text
+	// that bash would read. It is "" for the other kinds.
 	Meant string
 }
 
@@ -29,6 +31,8 @@ const (
 	LostQuotes                        // {"a":1} and "say "hi" now"
 	Lookalike                         // “Rome” and –prefix
 	NotUTF8                           // a word of a file in Latin-1
+	Guillemets                        // «oui», which is more often text than a lookalike
+	ForeignEscape                     // a\,b and $'a\nb', as `printf %q` writes them
 )
 
 // doubts is what a Lexer notes about the word that it reads.
@@ -46,7 +50,11 @@ var (
 	// indexed matches a name whose only quotes are around variables, such as user:{"$id"}:name.
 	indexed = words.Regexp(`^[^"'{\[=]+([^"'=]|"\$[^"]+")*$`)
 	// drivePath matches a path of Windows, such as "C:\new". "c:\n" and "E:\tError" are texts with escapes.
-	drivePath = words.Regexp(`^"[C-Zcd]:\\([ntr][a-z]|[^ntr0x"\\$])`)
+	drivePath = words.Regexp(`^"[C-Zc-z]:\\([ntr][a-z]|[^ntr0x"\\$])`)
+	// escapedForSh matches a word without quotes, in which each backslash escapes a character that is special in bash.
+	escapedForSh = words.Regexp("^([^\\\\'\"$]|\\\\[][ !\"#$&'()*,;<>?\\\\^`{|}~])+$")
+	// dollarQuoted matches $'…' of bash with an escape in it.
+	dollarQuoted = words.Regexp(`^\$'[^']*\\[^']*'$`)
 	// octal matches the escape of other languages in "\033[0m".
 	octal = words.Regexp(`^\\0[0-7][0-7]`)
 )
@@ -86,6 +94,8 @@ func (d *doubts) loss(written string, before []Word) Loss {
 		return Loss{LostQuotes, "the shell would remove the quotes", written}
 	case written[0] == '"' && strings.Count(written, `"`) > 2 && innerQuotes.MatchString(written):
 		return Loss{LostQuotes, "the shell would remove the inner quotes", written[1 : len(written)-1]}
+	case dollarQuoted.MatchString(written):
+		return Loss{ForeignEscape, "the shell has no $'…', and would keep the $ and each backslash", unescaped(written)}
 	case isPath:
 		return Loss{LostBackslash, "the shell would take the backslashes of a path for escapes", d.doubled(written)}
 	case len(d.backslashes) > 0:
@@ -95,12 +105,38 @@ func (d *doubts) loss(written string, before []Word) Loss {
 		if octal.MatchString(rest) {
 			why = octal.FindString(rest) + ` is not an escape; the escape for a byte is \xNN`
 		}
+		if escapedForSh.MatchString(written) {
+			return Loss{ForeignEscape, why, escaped.ReplaceAllString(written, "$1")}
+		}
 		return Loss{LostBackslash, why, d.doubled(written)}
 	}
-	if why := FindLookalike(string(d.bare)); why != "" {
+	switch first, why := firstLookalike(string(d.bare)); {
+	case strings.ContainsRune(guillemets, first):
+		return Loss{Kind: Guillemets, Why: why}
+	case why != "":
 		return Loss{Kind: Lookalike, Why: why}
 	}
 	return Loss{}
+}
+
+var escaped = words.Regexp(`\\(.)`)
+
+// unescaped returns the text of a word $'…'.
+func unescaped(written string) string {
+	var text []byte
+	for rest := strings.NewReplacer(`\\`, `\\`, `\E`, `\x1b`).Replace(written[2 : len(written)-1]); rest != ""; {
+		r, isRune, tail, err := strconv.UnquoteChar(rest, '\'')
+		switch {
+		case err != nil: // bash keeps a backslash that escapes nothing
+			text, tail = append(text, rest[0]), rest[1:]
+		case isRune:
+			text = utf8.AppendRune(text, r)
+		default:
+			text = append(text, byte(r))
+		}
+		rest = tail
+	}
+	return string(text)
 }
 
 // doubled returns a word with two backslashes for each that escapes nothing.

@@ -30,7 +30,7 @@ func TestLoss(t *testing.T) {
 			`他说“你好”`, `5”`, `—Hola`, `a["$i"]`, `user:{"$id"}:name`, `"c:\n  d: 1"`, `"E:\tError"`, `"a\01"`, `"\\033"`,
 		},
 		LostBackslash: {
-			`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b`, `C:\me`, `"C:\new"`, `"c:\temp"`, `"Z:\new"`,
+			`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b\d`, `"a\,b"`, `"e:\temp"`, `C:\me`, `"C:\new"`, `"c:\temp"`, `"Z:\new"`,
 			`"\033[0m"`,
 		},
 		LostQuotes: {
@@ -38,9 +38,11 @@ func TestLoss(t *testing.T) {
 			`a["b"]`, `x=["$a"]`,
 		},
 		Lookalike: {
-			`“Rome”`, `a=“b”`, `{“a”:1}`, `‘a’`, `«a»`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b",
+			`“Rome”`, `a=“b”`, `{“a”:1}`, `‘a’`, `–prefix`, `-–prefix`, "a\u00a0b", "a\u200b", "a\u3000b",
 		},
-		NotUTF8: {"Z\xfcrich", "'Z\xfcrich'"},
+		Guillemets:    {`«a»`, `»a«`},
+		ForeignEscape: {`a\|b`, `a\,b\ \(c\)`, `$'a\nb'`},
+		NotUTF8:       {"Z\xfcrich", "'Z\xfcrich'"},
 	} {
 		for _, text := range texts {
 			if got := lossOf(t, "x "+text); got != want {
@@ -53,7 +55,9 @@ func TestLoss(t *testing.T) {
 func TestWithoutLookalikesKeepsText(t *testing.T) {
 	t.Parallel()
 	for word, want := range map[string]string{
-		`l’été`: `l’été`, `1–2`: `1–2`, `‘it’s’`: `'it’s'`, `York”`: `York"`, `––prefix`: `--prefix`, "a\u200b": "a",
+		`l’été`: `l’été`, `1–2`: `1–2`, `‘it’s’`: `'it’s'`, `––prefix`: `--prefix`, "a\u200b": "a",
+		`“New York” –y`: `"New York" -y`, `{“a”:“b”}`: `{"a":"b"}`, `“a “b” «c» –d”`: `"a “b” «c» –d"`, `“a b`: `"a" b`,
+		`«oui et non» –y`: `'«oui et non»' -y`, `dit«oui» 5” –y`: `dit«oui» 5” -y`, `'“a”' –y`: `'“a”' -y`,
 	} {
 		if got := WithoutLookalikes(word); got != want {
 			t.Errorf("%s becomes %s, want %s", word, got, want)

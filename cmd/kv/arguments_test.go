@@ -31,7 +31,7 @@ func TestTypedArguments(t *testing.T) {
 		{"", "REPL http://ADDR -c leader", 0, "n", ""},
 		{"", "get arguments/b -addr https://ADDR", 1, "", "does not use TLS"},
 		{"", "set a 1", 2, "", "`kv put KEY VALUE`"},
-		{"", "set a 1 EX 5", 2, "", "`kv put KEY VALUE`"},
+		{"", "set a 1 EX 5", 2, "", "`kv put KEY VALUE -ttl 5s`"},
 		{"", "put k hello world -addr ADDR", 2, "", "\n  kv put k " + helloWorld + " -addr " + addr},
 		{"", "put arguments/json {a:1} -addr ADDR", 0, "", keepQuotes},
 		{"", "list arguments/* -addr ADDR", 2, "", "\n  kv list arguments/ -addr " + addr},

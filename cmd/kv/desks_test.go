@@ -72,7 +72,7 @@ func TestLinesFromSlides(t *testing.T) {
 	for _, c := range []struct{ typed, answer string }{
 		{"list –count", `– \(U\+2013\) is a dash(?s:.*)\n  list -count\n`},
 		{"put “dark blue”", `“ \(U\+201C\) is a curly quote(?s:.*)\n  put "dark blue"\n`},
-		{"get “dark | cat", `get "dark \| cat\n`},
+		{"get “dark | cat", `get "dark" \| cat\n`},
 		{"put\u00a0a 1", `U\+00A0 is a no-break space(?s:.*)\n  put a 1\n`},
 		{"get a\u200b", `U\+200B is an invisible character(?s:.*)\n  get a\n`},
 		{"put O’Neill '“a – b”'", `> put O’Neill .*\nOK`},

@@ -48,8 +48,9 @@ const odd = `it's {"x": $5}; \ #`
 
 // hintRows has a row for each hint. Its typed line is that of the hint, with the words of typedFor and -addr $B.
 var hintRows = map[string]mistake{
-	"set":                   {typed: "SET k 1 EX 100", keys: "k=v"},
+	"set":                   {typed: "SET k 1 EX 100", keys: "k=v+"},
 	"setex KEY TIME VALUE":  {keys: "k=v+"},
+	"psetex KEY TIME VALUE": {keys: "k=v+"},
 	"setnx KEY VALUE":       {code: 1, out: "exists"},
 	"getset KEY VALUE":      {typed: "getset k 1 -o json", keys: "k=v", out: "of-B"},
 	"getdel KEY":            {typed: "getdel k -o json", keys: "-k", out: "of-B"},
@@ -173,7 +174,7 @@ var otherRows = []mistake{
 	{typed: "kv -context b put k connect to db:5432", keys: "k=connect to db:5432"},
 	{typed: "kv -addr $B put k -- two words", keys: "k=two words"},
 	{typed: "kv put k two -addr $B words", keys: "k=two words"},
-	{typed: "kv set k v EX 100 -addr $B", keys: "k=v"},
+	{typed: "kv set k v EX 100 -addr $B", keys: "k=v+"},
 	{typed: "kv txn put k 1 -addr $B", keys: "k=1"},
 	// Words that kv would have to drop.
 	{typed: "kv delete k $B", lines: none},
@@ -472,7 +473,7 @@ func TestAdvisedLineIsNotBroken(t *testing.T) {
 	flags := "-addr " + strings.Repeat("127.0.0.1:1,", 30) + "127.0.0.1:2"
 	for typed, want := range map[string]string{
 		"flushall FLAGS":     "kv FLAGS delete PREFIX -prefix -y",
-		"set FLAGS k v EX 9": "kv FLAGS put KEY VALUE",
+		"set FLAGS k v EX 9": "kv FLAGS put KEY VALUE -ttl 9s",
 	} {
 		var said strings.Builder
 		s := streams{strings.NewReader(""), io.Discard, &said}

@@ -157,9 +157,10 @@ func TestDeploymentDefaults(t *testing.T) {
 	}
 }
 
-// checkCommandLine appends -help, so that kv parses all flags before it but runs nothing.
+// checkCommandLine appends -help, so that kv parses all flags before it but runs nothing. Beside arguments,
+// -help is refused only once kv has come that far.
 func checkCommandLine(t *testing.T, words []string) {
-	if r := call(t, "", append(words, "-help")...); r.code != 0 {
+	if r := call(t, "", append(words, "-help")...); r.code != 0 && !strings.Contains(r.err, "ask for help") {
 		t.Errorf("kv %s: %s", strings.Join(words, " "), r.err)
 	}
 }

@@ -116,7 +116,7 @@ func TestNoSecretReachesOthers(t *testing.T) {
 		}
 		return err
 	}))
-	if want := 15; private != want {
+	if want := 18; private != want {
 		t.Errorf("%d files have a secret, want %d", private, want)
 	}
 }

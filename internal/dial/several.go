@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Each returns IP:PORT for each address of a name that stands for several nodes. For any other HOST:PORT, and for a name
-// that cannot be looked up, it returns just that address.
+// Each returns IP:PORT for each address of a name that stands for several nodes. For any other HOST:PORT, and for a
+// name that cannot be looked up, it returns just that address.
 func (t *TCP) Each(ctx context.Context, address string) []string {
 	host, _, _ := net.SplitHostPort(address)
 	_, _ = t.resolve(ctx, host) // a dial meets the same error

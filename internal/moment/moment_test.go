@@ -169,7 +169,8 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		parsed, err := Parse(text)
-		if err == nil && (parsed.Ago < 0 || parsed.IsRelative() == strings.ContainsAny(strings.TrimLeft(text, "-"), ":-@")) {
+		isAbsolute := strings.ContainsAny(strings.TrimLeft(text, "-"), ":-@")
+		if err == nil && (parsed.Ago < 0 || parsed.IsRelative() == isAbsolute) {
 			t.Errorf("%q is read as %+v", text, parsed)
 		}
 		if _, taken := Join(strings.Split(text, " ")); taken > 1 && strings.Count(text, " ") == taken-1 {

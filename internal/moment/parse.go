@@ -110,8 +110,8 @@ func inZone(wall time.Time, zone *time.Location, name string) (time.Time, error)
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) == 2:
-		return time.Time{}, fmt.Errorf("the clocks have shown that time twice, because summer time ended; write %s or %s",
-			found[0].Format(time.RFC3339Nano), found[1].Format(time.RFC3339Nano))
+		const text = "the clocks have shown that time twice, because summer time ended; write %s or %s"
+		return time.Time{}, fmt.Errorf(text, found[0].Format(time.RFC3339Nano), found[1].Format(time.RFC3339Nano))
 	case name != "":
 		return time.Time{}, ErrNoTime
 	}

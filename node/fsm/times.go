@@ -53,8 +53,8 @@ func (s Span) IsClear() bool {
 //   - A small disorder casts doubt only on nearby times. For example, revisions 7 and 8 were written at 10:00:30 and at
 //     10:00:10. By the second clock, revision 7 may be from 9:59:30, and by the first, revision 8 may be from 10:01:10.
 //     So only the times between those two are unclear.
-//   - If one of the writes is in the future or far off, the other is trusted. For example, revisions 7 to 9 were written
-//     at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
+//   - If one of the writes is in the future or far off, the other is trusted. For example, revisions 7 to 9 were
+//     written at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
 func (v *View) SpanOf(t, now int64) Span {
 	span := Span{After: Moment{v.revision + 1, now}}
 	latest := int64(math.MinInt64) // of the earlier writes

@@ -64,8 +64,8 @@ func (l *Line) starredLines() (lines []*Line, join func([]string) string) {
 	return lines, l.withBlock
 }
 
-// inTransaction returns a line of a transaction, parsed as the command with its name. Its Flags are nil if it has no star,
-// or is not valid.
+// inTransaction returns a line of a transaction, parsed as the command with its name. Its Flags are nil if it has no
+// star, or is not valid.
 func (l *Line) inTransaction(st syntax.Statement) *Line {
 	line := *l
 	line.Statement, line.Flags = st, nil

@@ -51,8 +51,8 @@ type Command struct {
 	Changes func(args []string) bool
 	// Paged marks a command whose answer may be long. At the prompt, one that does not fit on the screen goes to $PAGER.
 	Paged bool
-	// Secret reports whether the answer to a line has a token, a private key, a backup or an export; nil if it never has. If such
-	// an answer goes to a file, only the file's owner keeps the right to read it.
+	// Secret reports whether the answer to a line has a token, a private key, a backup or an export; nil if it never
+	// has. If such an answer goes to a file, only the file's owner keeps the right to read it.
 	Secret func(line *Parsed) bool
 	// Playground marks a command that needs one.
 	Playground bool

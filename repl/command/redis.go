@@ -2,7 +2,7 @@ package command
 
 import "strings"
 
-// setOptions are the options of SET in Redis, with the flags of `put` that do the same. %s is the word after the option.
+// setOptions are the options of SET in Redis, with the flags of `put` that do the same. %s is the next word.
 var setOptions = map[string]string{
 	"EX": "-ttl %ss", "PX": "-ttl %sms", "EXAT": "-ttl TIME", "PXAT": "-ttl TIME", "KEEPTTL": "-keep-lease",
 	"NX": "-if-absent", "XX": "-if-rev REV", "GET": "-prev",

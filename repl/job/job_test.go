@@ -185,8 +185,8 @@ func TestLeftovers(t *testing.T) {
 			last, warning := runPlan(t, line, c.plan, c.signal)
 			forServer := map[bool]string{true: "`systemctl start`", false: "`setsid`"}[c.plan.Locked]
 			namesWait := strings.Contains(warning+last.Failure, "`wait`")
-			if strings.Contains(warning, forServer) != c.warns || strings.Contains(last.Failure, forServer) != c.fails ||
-				namesWait != ((c.warns || c.fails) && c.child != detached) {
+			warns, fails := strings.Contains(warning, forServer), strings.Contains(last.Failure, forServer)
+			if warns != c.warns || fails != c.fails || namesWait != ((warns || fails) && c.child != detached) {
 				t.Errorf("standard error has %q, and the last report is %+v", warning, last)
 			}
 		})

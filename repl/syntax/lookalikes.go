@@ -76,8 +76,8 @@ func beginsFlag(text string) bool {
 	return text != "" && text[0] >= 'a' && text[0] <= 'z'
 }
 
-// WithoutLookalikes returns a statement in which each lookalike is replaced by what it stands for. Text between quotes of
-// any kind stays as it is. Guillemets stay, too, and get quotes around them.
+// WithoutLookalikes returns a statement in which each lookalike is replaced by what it stands for. Text between
+// quotes of any kind stays as it is. Guillemets stay, too, and get quotes around them.
 func WithoutLookalikes(text string) string {
 	var mended strings.Builder
 	var lexer Lexer

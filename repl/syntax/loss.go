@@ -17,8 +17,8 @@ type Loss struct {
 	Kind LossKind
 	// Why is a clause for an error.
 	Why string
-	// Meant is the word that keeps the backslashes, or the text that has its quotes. For a ForeignEscape, it is the text
-	// that bash would read. It is "" for the other kinds.
+	// Meant is the word that keeps the backslashes, or the text that has its quotes. For a ForeignEscape, it is
+	// the text that bash would read. It is "" for the other kinds.
 	Meant string
 }
 

@@ -30,7 +30,8 @@ func TestLoss(t *testing.T) {
 			`他说“你好”`, `5”`, `—Hola`, `a["$i"]`, `user:{"$id"}:name`, `"c:\n  d: 1"`, `"E:\tError"`, `"a\01"`, `"\\033"`,
 		},
 		LostBackslash: {
-			`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b\d`, `"a\,b"`, `"e:\temp"`, `C:\me`, `"C:\new"`, `"c:\temp"`, `"Z:\new"`,
+			`"shop\.example"`, `"^\d+$"`, `"it\'s"`, `a\.b`, `a\|b\d`, `"a\,b"`, `"e:\temp"`,
+			`C:\me`, `"C:\new"`, `"c:\temp"`, `"Z:\new"`,
 			`"\033[0m"`,
 		},
 		LostQuotes: {

@@ -76,8 +76,8 @@ func (m *members) isMajorityLocked(addresses iter.Seq[string]) bool {
 	return count >= quorum.Majority(len(nodes))
 }
 
-// Names is Addresses for use outside the Router. It has a name in place of the IP addresses behind it, which may change,
-// and which a certificate may lack. An address that a member advertises stays.
+// Names is Addresses for use outside the Router. It has a name in place of the IP addresses behind it, which may
+// change, and which a certificate may lack. An address that a member advertises stays.
 func (r *Router) Names() []string {
 	names := slices.Clone(r.Addresses())
 	m := &r.members

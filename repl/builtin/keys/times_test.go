@@ -139,7 +139,8 @@ func TestWatchFromAFutureRevision(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, table, 1)
 		unix := fmt.Sprint(time.Now().Unix())
-		for from, want := range map[string]string{"2": "", "9": "before revision 9.\n", unix: "write @" + unix + ".\n"} {
+		warnings := map[string]string{"2": "", "9": "before revision 9.\n", unix: "write @" + unix + ".\n"}
+		for from, want := range warnings {
 			var screen strings.Builder
 			s.Err.Out = &screen
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)

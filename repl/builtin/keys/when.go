@@ -23,8 +23,8 @@ type when struct {
 }
 
 // timeForms is the part of a help text that says how a time is written.
-const timeForms = "A time can stand for REV: 10m or 1d before now, 10:30 for today, 2027-01-05T10:30, or @1799403177.\n" +
-	"It is local time, unless it ends with a zone such as Z or +01:00."
+const timeForms = "A time can stand for REV: 10m or 1d before now, 10:30 for today, 2027-01-05T10:30, or " +
+	"@1799403177.\nIt is local time, unless it ends with a zone such as Z or +01:00."
 
 // parseWhen reads a revision or a time.
 func parseWhen(text string) (when, error) {
@@ -53,8 +53,8 @@ func (w when) resolve(ctx context.Context, env *command.Env) (uint64, error) {
 	return revision, err
 }
 
-// announce is resolve for a command that changes keys, or that runs for long. It says at once how a time was understood,
-// so that a person reads this before the question, and before anything is changed.
+// announce is resolve for a command that changes keys, or that runs for long. It says at once how a time was
+// understood, so that a person reads this before the question, and before anything is changed.
 func (w when) announce(ctx context.Context, env *command.Env) (uint64, error) {
 	revision, meaning, err := w.lookUp(ctx, env)
 	if meaning != "" {

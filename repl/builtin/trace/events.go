@@ -57,14 +57,16 @@ type start struct{ moment.Time }
 
 func sinceFlag(f *flag.FlagSet) *start {
 	since := new(start)
-	command.Value(f, &since.Time, "since", "begin at `TIME`, such as 30s or 10:30", func(text string) (moment.Time, error) {
-		t, err := command.Since(text)
-		if err == nil && t.At.After(time.Now()) {
-			err = errors.New("that is " + t.Describe(time.Now()))
-		}
-		return t, err
-	})
+	command.Value(f, &since.Time, "since", "begin at `TIME`, such as 30s or 10:30", parsePast)
 	return since
+}
+
+func parsePast(text string) (moment.Time, error) {
+	t, err := command.Since(text)
+	if err == nil && t.At.After(time.Now()) {
+		err = errors.New("that is " + t.Describe(time.Now()))
+	}
+	return t, err
 }
 
 // age returns how long before now the start is.

@@ -22,7 +22,8 @@ func TestEventsSinceAClockTime(t *testing.T) {
 		s.Run(t.Context(), "put a 1; snapshot n1; sleep 1")
 		s.Out.Out = &out
 		code, _ := s.Run(t.Context(), "events -since "+clock)
-		if got := out.String(); code != 0 || !strings.Contains(got, "snapshot") || strings.Contains(got, "became leader") {
+		got := out.String()
+		if code != 0 || !strings.Contains(got, "snapshot") || strings.Contains(got, "became leader") {
 			t.Errorf("exit code %d:\n%s", code, got)
 		}
 	})

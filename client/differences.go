@@ -135,8 +135,8 @@ func (c *Client) askDifferences(ctx context.Context, req *kvv1.DifferencesReques
 }
 
 func differenceOf(m *kvv1.Difference) Difference {
-	d := Difference{Before: maybeKeyValue(m.GetBefore()), Last: changeOf(m.GetLast()), WasPermanent: m.GetWasPermanent()}
-	d.Selected, d.Overwritten = d.Last, m.GetOverwritten()
+	d := Difference{Before: maybeKeyValue(m.GetBefore()), Last: changeOf(m.GetLast())}
+	d.Selected, d.Overwritten, d.WasPermanent = d.Last, m.GetOverwritten(), m.GetWasPermanent()
 	if m.GetSelected() != nil {
 		d.Selected = changeOf(m.GetSelected())
 	}

@@ -57,7 +57,10 @@ func (c *Client) Revert(ctx context.Context, key string, revision uint64) (Rever
 }
 
 func isQueued(kv *KeyValue) bool {
-	return kv != nil && queuekey.Key{Name: kv.Key, Value: kv.Value, Lease: uint64(kv.Lease), HasTTL: kv.TTL != 0}.IsLock()
+	if kv == nil {
+		return false
+	}
+	return queuekey.Key{Name: kv.Key, Value: kv.Value, Lease: uint64(kv.Lease), HasTTL: kv.TTL != 0}.IsLock()
 }
 
 // versionAt reads a key as it was at a revision. If the revision is compacted, the store still has the state

@@ -105,7 +105,9 @@ func TestReleaseKeepsItsLearner(t *testing.T) {
 		ctx, n1 := testContext(t), c.member("n1")
 		for _, digit := range []string{"5", "6"} { // their ports differ from those of n1 in the last digit
 			withDigit := func(address string) string { return address[:len(address)-1] + digit }
-			member := storedMember{Name: "n" + digit, Address: withDigit(n1.Address), RaftAddress: withDigit(n1.RaftAddress)}
+			member := storedMember{
+				Name: "n" + digit, Address: withDigit(n1.Address), RaftAddress: withDigit(n1.RaftAddress),
+			}
 			c.want.Members = append(c.want.Members, member)
 			must(c.open(member.Name, nil))
 		}

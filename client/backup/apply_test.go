@@ -249,7 +249,8 @@ func TestRestoreCanceledBetweenTransactions(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	empty := newMemory()
 	r, err := p.Apply(ctx, empty, func(backup.Result) { cancel() })
-	if !errors.Is(err, client.ErrCanceled) || client.OutcomeOf(err) != client.NotDone || r.Unknown != 0 || int(r.Put) != len(empty.values()) || r.Put == 20_000 {
+	if !errors.Is(err, client.ErrCanceled) || client.OutcomeOf(err) != client.NotDone || r.Unknown != 0 ||
+		int(r.Put) != len(empty.values()) || r.Put == 20_000 {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

@@ -36,7 +36,8 @@ type settled struct {
 }
 
 // execute executes a batch, and records the result or the error. It reports false, and leaves the remaining changes in
-// the batch, if they must be split: the cluster refuses so large a transaction, or other clients keep changing its keys.
+// the batch, if they must be split: the cluster refuses so large a transaction, or other clients keep changing its
+// keys.
 func (a *apply) execute(ctx context.Context, b *batch) (isFinished bool) {
 	p := a.plan
 	var done []spooled // is recorded with the transaction, so that a conflict leaves an empty result
@@ -49,7 +50,8 @@ func (a *apply) execute(ctx context.Context, b *batch) (isFinished bool) {
 		var s settled
 		switch isTooLarge := isOneOf(err, tooLarge) && !unsure; {
 		case err == nil && r.Succeeded:
-			a.record(settled{header: r.Header, wasWritten: p.countWrites(b.changes) > 0, done: append(done, b.changes...)})
+			wasWritten := p.countWrites(b.changes) > 0
+			a.record(settled{header: r.Header, wasWritten: wasWritten, done: append(done, b.changes...)})
 			return true
 		case isTooLarge && b.dropGuard(p):
 			continue
@@ -125,7 +127,8 @@ func (p *Plan) txnOf(b *batch) client.Txn {
 		}
 		if p.move != nil && p.needsWrite(*c) {
 			from := p.move.sourceOf(c.Key)
-			t.If, t.Then = append(t.If, client.ModRevisionIs(from, c.source.origin)), append(t.Then, client.OpDelete(from))
+			t.If = append(t.If, client.ModRevisionIs(from, c.source.origin))
+			t.Then = append(t.Then, client.OpDelete(from))
 		}
 	}
 	if b.newest != 0 {
@@ -224,7 +227,8 @@ const (
 )
 
 // reconsider decides on a change again. now has the keys as they are. No case loses data: a key is overwritten only if
-// nobody has written it since the comparison, and a move deletes a source only together with a target that has its value.
+// nobody has written it since the comparison, and a move deletes a source only together with a target that has its
+// value.
 func (p *Plan) reconsider(c change, now map[string]*client.KeyValue) (change, verdict) {
 	found := now[c.Key]
 	next := p.changeOf(pair{source: c.source, found: found})

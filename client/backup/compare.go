@@ -22,8 +22,8 @@ const (
 	Put
 	// Delete: the source does not have the key, or the key has expired since.
 	Delete
-	// Leased: the key in the store is spared, because it belongs to a lock or an election, or because it has a lease and
-	// would be deleted.
+	// Leased: the key in the store is spared, because it belongs to a lock or an election, or because it has a lease
+	// and would be deleted.
 	Leased
 	// Expired: the key of the source has expired, and the store does not have it.
 	Expired

@@ -25,8 +25,8 @@ import (
 //	{"keys":3,"leased":2,"locks":1,"left_out":1}
 //	{"sha256":"9c…"}
 //
-// A key has "ephemeral" if a put with a TTL has made its lease, and "granted" if a client has granted it. It has neither
-// if that is not known. Times are by the clock of the cluster, if that tells its time.
+// A key has "ephemeral" if a put with a TTL has made its lease, and "granted" if a client has granted it. It has
+// neither if that is not known. Times are by the clock of the cluster, if that tells its time.
 //
 // A key has "modified_at" and "modified_by" if the store has recorded them. Only `kv init -from` keeps them.
 //

@@ -42,7 +42,8 @@ type Plan struct {
 
 	name   sourceName
 	prunes bool // the plan deletes keys that the source lacks
-	// isPartial: the source has only some keys of the range, so a key that another client creates there does not matter.
+	// isPartial: the source has only some keys of the range, so a key that another client creates there does not
+	// matter.
 	isPartial bool
 	move      *Transfer // nil unless the plan deletes its source
 	unread    []string  // sorted; see Record.Unread

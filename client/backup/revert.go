@@ -50,7 +50,8 @@ func NewUserRevertPlan(
 	return p, nil
 }
 
-// ErrNothingToUndo is the error of NewUndoPlan for a revision that has only ended leases, or changed locks and elections.
+// ErrNothingToUndo is the error of NewUndoPlan for a revision that has only ended leases, or changed locks and
+// elections.
 var ErrNothingToUndo = errors.New("the revision has only ended leases or changed locks")
 
 // NewUndoPlan is NewUserRevertPlan for the changes of one revision. Its Keys reach from the first to the last of them.

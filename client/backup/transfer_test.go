@@ -212,7 +212,8 @@ func testOneWriteMeanwhile(t *testing.T, c *client.Client) {
 				if !errors.Is(err, client.ErrConflict) || client.OutcomeOf(err) != client.NotDone || !maps.Equal(before, after) {
 					t.Errorf("%s: %v, and the keys are %v", name, err, after)
 				}
-			} else if test.left != errors.Is(err, backup.ErrIncomplete) || (err != nil && !test.left) || left > 1 || test.left != (left == 1) || r.Changed != uint64(left) {
+			} else if test.left != errors.Is(err, backup.ErrIncomplete) || (err != nil && !test.left) ||
+				left > 1 || test.left != (left == 1) || r.Changed != uint64(left) {
 				t.Errorf("%s, %d keys: %d left, %+v, %v", name, keys, left, r, err)
 			}
 		}

@@ -138,8 +138,9 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &c.QuotaBytes, "quota-bytes", "refuse writes that make the data larger than `SIZE` (default: as before, or 2GiB)", command.Size)
 	command.Value(f, &c.Limits.MaxKeyBytes, "max-key-bytes", "refuse keys larger than `SIZE` (default 32KiB)", command.Size)
 	command.Value(f, &c.Limits.MaxValueBytes, "max-value-bytes", "refuse values larger than `SIZE` (default 1.5MiB)", command.Size)
-	command.Value(f, &c.Limits.MaxTxnOps, "max-txn-ops", "refuse transactions with more than `N` conditions, or operations in a branch "+
-		"(default 10000; 128 if they nest, and for etcd's API)", count)
+	command.Value(f, &c.Limits.MaxTxnOps, "max-txn-ops",
+		"refuse transactions with more than `N` conditions, or operations in a branch "+
+			"(default 10000; 128 if they nest, and for etcd's API)", count)
 	command.Value(f, &c.Bounds.Requests, "max-requests", "serve at most `N` requests and watches at the same time (default 16384)", count)
 	command.Value(f, &c.Bounds.Bytes, "max-request-bytes", "limit the requests in flight to `SIZE` in total (default 256MiB)", command.Size)
 	command.Value(f, &c.Bounds.ConnRequests, "max-conn-requests", "serve at most `N` requests of one connection at the same time (default 4096)", count)

@@ -83,7 +83,8 @@ func TestEveryRPC(t *testing.T) {
 			}
 			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members " +
 				"Renew RevisionAt RevokeLease Status")
-			withGrants := strings.Fields("Changes Delete Differences Get GrantLease History List Put Revert Stream Txn Watch")
+			withGrants := strings.Fields(
+				"Changes Delete Differences Get GrantLease History List Put Revert Stream Txn Watch")
 			withSecret := strings.Fields("Admit Describe Found")
 			for own, allowed := range map[*pki.Credentials][]string{root: nil, alice: slices.Concat(anyUser, withGrants), c.user("guest", nil): anyUser} {
 				conn := c.follower().as(t, own)

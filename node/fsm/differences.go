@@ -64,7 +64,9 @@ func (it *Item) Author() string { return it.facts().author }
 // also returns how many other keys the range has.
 //
 // It visits the changes since the earlier revision, and no other key. Errors: ErrCompacted, ErrFutureRevision.
-func (v *View) Differences(r Range, after, revision uint64, author string) (found []Difference, unchanged int, _ error) {
+func (v *View) Differences(
+	r Range, after, revision uint64, author string,
+) (found []Difference, unchanged int, _ error) {
 	revision, err := v.readable(revision)
 	if err != nil {
 		return nil, 0, err

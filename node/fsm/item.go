@@ -107,7 +107,8 @@ func (it *Item) Message(keysOnly bool) *kvv1.KeyValue {
 func (it *Item) Fill(kv *kvv1.KeyValue, keysOnly bool) {
 	kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease = it.CreateRevision, it.ModRevision, it.Version, it.Lease
 	f := it.facts()
-	kv.ModifiedAt, kv.ModifiedBy, kv.TtlMs, kv.Granted, kv.LeaseEnded = it.time, f.author, f.ttl, f.granted, f.leaseEnded
+	kv.ModifiedAt, kv.ModifiedBy = it.time, f.author
+	kv.TtlMs, kv.Granted, kv.LeaseEnded = f.ttl, f.granted, f.leaseEnded
 	if !keysOnly {
 		kv.Value = it.Value
 	}

@@ -92,7 +92,7 @@ func keysOf(r *kvv1.Range) fsm.Range {
 func mayUndo(caller *auth.Caller, changed []fsm.Difference) error {
 	for _, d := range changed {
 		if caller.Authorize(&kvv1.RevertRequest{Key: []byte(d.Last.Key)}) != nil {
-			return kverr.ErrPermissionDenied.Withf("that revision has changed keys that you may not both read and write")
+			return kverr.ErrPermissionDenied.Withf("you may not read and write all keys of that revision")
 		}
 	}
 	return nil

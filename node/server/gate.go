@@ -117,7 +117,8 @@ func (g *Gate) check(c *call) (err error) {
 	c.size = sizeOf(c.request)
 	c.memory = c.size + partsOf(txn)*bounds.Element
 	limits := g.Limits
-	if txn != nil && (g.ClusterVersion == nil || g.ClusterVersion() < kvv1.Version6) { // an older leader would refuse it
+	// Below version 6, an older leader would refuse a large transaction.
+	if txn != nil && (g.ClusterVersion == nil || g.ClusterVersion() < kvv1.Version6) {
 		limits.MaxFlatTxnOps = 0
 	}
 	if c.rule, err = limits.rule(c.request); err != nil {

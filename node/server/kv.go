@@ -88,7 +88,8 @@ func (s *KV) Revert(ctx context.Context, req *kvv1.RevertRequest) (*kvv1.RevertR
 func (s *KV) refuseLeased(ctx context.Context, req *kvv1.RevertRequest) error {
 	then, err := s.Get(ctx, &kvv1.GetRequest{Key: req.GetKey(), Revision: req.GetRevision()})
 	switch {
-	case errors.Is(err, kverr.ErrCompacted): // the state machine says so, too, unless it has executed this request before
+	case errors.Is(err, kverr.ErrCompacted):
+		// The state machine says so, too, unless it has executed this request before.
 		return nil
 	case err != nil:
 		return kverr.From(err).WithOutcome(kverr.NotDone)

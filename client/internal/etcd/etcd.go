@@ -204,7 +204,7 @@ func (s server) stream(ctx context.Context, method string, req any, send sender)
 	case *kvv1.WatchRequest:
 		return s.watch(ctx, r, send)
 	case *kvv1.ChangesRequest:
-		return kverr.ErrUnsupported.Withf("etcd cannot list the changes of a prefix; a watch from a revision shows them")
+		return kverr.ErrUnsupported.Withf("etcd cannot list the changes of a prefix; a watch from a revision can")
 	case *kvv1.DifferencesRequest:
 		return kverr.ErrUnsupported.Withf("etcd records no authors, and cannot find the changes of one revision")
 	}

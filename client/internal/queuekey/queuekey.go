@@ -12,7 +12,8 @@ type Key struct {
 	Name  string
 	Value []byte
 	Lease uint64
-	// HasTTL: a put has made the lease. Granted: a client has granted it. A key from before cluster version 6 has neither.
+	// HasTTL: a put has made the lease. Granted: a client has granted it. A key from before cluster version 6 has
+	// neither.
 	HasTTL, Granted bool
 }
 

@@ -12,7 +12,8 @@ import (
 // TestIncompleteRestore: the answer says how much was restored, and whether anything is uncertain.
 func TestIncompleteRestore(t *testing.T) {
 	t.Parallel()
-	run := &planRun{env: new(command.Env), plan: &backup.Plan{Put: 300, Delete: 20}, verb: "restore", args: []string{"f"}}
+	plan := &backup.Plan{Put: 300, Delete: 20}
+	run := &planRun{env: new(command.Env), plan: plan, verb: "restore", args: []string{"f"}}
 	const again = "`restore f` finishes it."
 	for _, c := range []struct {
 		result          backup.Result
@@ -30,7 +31,8 @@ func TestIncompleteRestore(t *testing.T) {
 			"100 of 300 keys put, 0 of 20 keys deleted. Revoke leases, or let keys share one. " +
 				"Once the cause is removed, " + again, print.ExitUnknown},
 		{backup.Result{Put: 300, Changed: 20, Named: []string{"a"}}, backup.ErrIncomplete, "partly done",
-			"300 of 300 keys put, 0 of 20 keys deleted. `restore f -dry-run` shows how they differ.", print.ExitUnknown},
+			"300 of 300 keys put, 0 of 20 keys deleted. `restore f -dry-run` shows how they differ.",
+			print.ExitUnknown},
 		{backup.Result{Changed: 1, Named: []string{"a"}}, backup.ErrIncomplete, "", "", print.ExitFailed},
 	} {
 		f := print.Describe(run.report(t.Context(), c.result, c.err))

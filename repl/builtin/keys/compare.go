@@ -164,7 +164,8 @@ func (c comparison) pairs(ctx context.Context, env *command.Env) iter.Seq2[diver
 		}
 		side := func(name string, revision uint64) (iter.Seq2[pair, error], func(pair) string) {
 			keys := &listing{read: read{revision: revision}, rest: rangeOf(name, c.prefix)}
-			return iter.Seq2[pair, error](keys.all(ctx, env, 0)), func(p pair) string { return string(p.Key[len(name):]) }
+			rest := func(p pair) string { return string(p.Key[len(name):]) }
+			return iter.Seq2[pair, error](keys.all(ctx, env, 0)), rest
 		}
 		from, fromName := side(c.from, cmp.Or(c.then, c.now))
 		to, toName := side(c.to, c.now)

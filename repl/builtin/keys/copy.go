@@ -19,7 +19,8 @@ import (
 )
 
 var copyCommand = &command.Command{
-	Name: "copy", Aliases: []string{"cp"}, Args: "FROM TO", Help: "Copy a key, or all keys with a prefix.", Writes: true,
+	Name: "copy", Aliases: []string{"cp"}, Args: "FROM TO", Writes: true,
+	Help: "Copy a key, or all keys with a prefix.",
 	More: "A copy has the lease of its source. Nothing is written if a target exists with another value or lease,\n" +
 		"unless -force is given. Other keys of the target stay.\n" + planRules,
 	Example:      "copy config/ staging/ -prefix",
@@ -29,7 +30,8 @@ var copyCommand = &command.Command{
 }
 
 var move = &command.Command{
-	Name: "move", Aliases: []string{"mv", "rename"}, Args: "FROM TO", Help: "Rename a key, or all keys with a prefix.", Writes: true,
+	Name: "move", Aliases: []string{"mv", "rename"}, Args: "FROM TO", Writes: true,
+	Help: "Rename a key, or all keys with a prefix.",
 	More: "Keys keep their leases. Nothing is written if a target exists with another value or lease, unless\n" +
 		"-force is given. A moved key counts as two changes, and is always in one of the two places. No write of\n" +
 		"another client is lost: the command fails if that leaves keys in FROM.\n" + planRules,
@@ -125,7 +127,8 @@ func checkSeparator(f *flag.FlagSet) func(*command.Call) error {
 			return nil
 		}
 		isPrefix := f.Lookup("prefix").Value.String() == "true"
-		return transferring{Transfer: backup.Transfer{From: c.Args[0], To: c.Args[1], Prefix: isPrefix}}.checkSeparator()
+		transfer := backup.Transfer{From: c.Args[0], To: c.Args[1], Prefix: isPrefix}
+		return transferring{Transfer: transfer}.checkSeparator()
 	}
 }
 
@@ -192,7 +195,7 @@ func (k plannedKey) AppendLine(line []byte, word print.AppendWord) []byte {
 func (t *transferring) preview(r review) any {
 	var verdict error
 	if overwritten := r.plan.Put - r.plan.Added; overwritten > 0 && !t.force {
-		verdict = &command.VerdictError{Text: fmt.Sprintf("To overwrite %s, add -force.", words.Count(overwritten, "key"))}
+		verdict = &command.VerdictError{Text: "To overwrite " + words.Count(overwritten, "key") + ", add -force."}
 	}
 	return previewOf(r, t.plannedKey, verdict)
 }

@@ -80,7 +80,8 @@ var exportCommand = &command.Command{
 				env.Progress("")
 				if _, isExpiring := errors.AsType[*backup.ExpiringError](err); isExpiring {
 					err = command.Misuse("%v. Skip such keys, or include them as permanent ones:", err)
-					return refusal(err, []string{line(prefix, "-expiring", "skip"), line(prefix, "-expiring", "include")})
+					skip, include := line(prefix, "-expiring", "skip"), line(prefix, "-expiring", "include")
+					return refusal(err, []string{skip, include})
 				}
 				if err != nil {
 					return err
@@ -119,7 +120,8 @@ var expiringChoices = map[string]backup.Expiring{"skip": backup.SkipExpiring, "i
 // words returns the flags of a read, with a revision in place of a time.
 func (r read) words() []string {
 	return slices.Concat(
-		flagIf(r.revision != 0, "-rev", fmt.Sprint(r.revision)), flagIf(r.at != "", "-at", r.at), flagIf(r.stale, "-stale"))
+		flagIf(r.revision != 0, "-rev", fmt.Sprint(r.revision)), flagIf(r.at != "", "-at", r.at),
+		flagIf(r.stale, "-stale"))
 }
 
 // exportFormat returns the format that was given, or else that of the file's name.

@@ -27,7 +27,7 @@ func (h *folderHistory) define(f *flag.FlagSet) {
 
 // read returns the changes of a prefix, in at most limit revisions unless that is 0.
 func (h folderHistory) read(ctx context.Context, env *command.Env, prefix string, limit int) (any, error) {
-	after, _, err := h.since.lookUp(ctx, env)
+	after, err := h.since.resolve(ctx, env)
 	if err != nil && !errors.Is(err, client.ErrCompacted) { // a time before the history stands for all that is kept
 		return nil, err
 	}
@@ -54,7 +54,8 @@ func (h folderHistory) read(ctx context.Context, env *command.Env, prefix string
 	}), nil
 }
 
-// offerFolder adds to the error about a key without versions the line that shows the changes below it, if there are any.
+// offerFolder adds to the error about a key without versions the line that shows the changes below it, if there are
+// any.
 func offerFolder(ctx context.Context, env *command.Env, key string, err error) error {
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()

@@ -32,14 +32,16 @@ var importCommand = &command.Command{
 		planRules,
 	Example: "import config.yaml app/ -dry-run",
 	MoreExamples: []string{
-		"import users.csv users/ -key-field id", "import application.yml prod/ -document 2", "import prices.txt -format csv -encoding windows-1252",
+		"import users.csv users/ -key-field id", "import application.yml prod/ -document 2",
+		"import prices.txt -format csv -encoding windows-1252",
 		"import listed.json copy/ -drop-lease", "import config.yaml app/ -prune -dry-run -prev -exit-code",
 		"import config.yaml app/ -prune -if-rev 12 -y", "import config.yaml old -as-is",
 	},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
 		command.OneOf(f, &file.Format, "format", keyfile.ReadFormats, "read `FORMAT`: %s")
-		command.Value(f, &file.KeyField, "key-field", "store each row or object as JSON, under the value of its field `NAME`", parseField)
+		command.Value(f, &file.KeyField, "key-field",
+			"store each row or object as JSON, under the value of its field `NAME`", parseField)
 		command.Value(f, &file.Document, "document", "read document `N` of several in YAML; the first is 1",
 			command.Nonzero(command.Uint[uint64]))
 		command.Value(f, &file.Encoding, "encoding", "`NAME` of an encoding other than UTF-8, such as windows-1252",

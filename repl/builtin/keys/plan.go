@@ -22,8 +22,8 @@ import (
 // source with the store. This file has the other steps, which are the same for all: guard, show, apply and report.
 
 // planRules is the part of a help text that these commands share.
-const planRules = "Up to 10,000 changes and 4 MiB are one transaction. If a key is left out, the command names it and " +
-	"fails."
+const planRules = "Up to 10,000 changes and 4 MiB are one transaction. " +
+	"If a key is left out, the command names it and fails."
 
 // planFlags say how a plan is run.
 type planFlags struct {
@@ -255,7 +255,8 @@ func (r *planRun) leftOut(ctx context.Context, result backup.Result) (_ error, a
 	if p.Overwritten > 0 {
 		problems = append(problems, describeOverwritten(p))
 		first := p.OverwrittenBy[0].KV.Key
-		ways = append(ways, "`"+command.PasteLine(r.env.LineStart, []string{"history", first}, nil)+"` shows its versions.")
+		history := command.PasteLine(r.env.LineStart, []string{"history", first}, nil)
+		ways = append(ways, "`"+history+"` shows its versions.")
 	}
 	if meanwhile := result.Changed - p.Overwritten; meanwhile > 0 {
 		problems = append(problems, fmt.Sprintf("the %s has left out %s that other clients have changed: %s",

@@ -140,7 +140,8 @@ func (s *shop) keys(prefix string) map[string]string {
 		if kv.Granted {
 			text += fmt.Sprint(" lease ", kv.Lease)
 		} else if kv.Lease != 0 {
-			text += fmt.Sprint(" ", orPanic(s.admin.TimeToLive(ctx, kv.Lease)).Remaining.Round(time.Minute).Minutes(), "m")
+			left := orPanic(s.admin.TimeToLive(ctx, kv.Lease)).Remaining
+			text += fmt.Sprint(" ", left.Round(time.Minute).Minutes(), "m")
 		}
 		all[strings.TrimPrefix(kv.Key, prefix)] = text
 	}
@@ -189,8 +190,10 @@ var planCommands = []planCommand{
 	{name: "undo", prunes: true, deletesLeased: true, allOrNothing: true, line: func(_ *shop, revision uint64) string {
 		return fmt.Sprint("undo ", revision+1)
 	}},
-	{name: "copy", source: "s/", allOrNothing: true, line: func(*shop, uint64) string { return "copy s/ p/ -prefix -force" }},
-	{name: "move", source: "s/", allOrNothing: true, line: func(*shop, uint64) string { return "move s/ p/ -prefix -force" }},
+	{name: "copy", source: "s/", allOrNothing: true,
+		line: func(*shop, uint64) string { return "copy s/ p/ -prefix -force" }},
+	{name: "move", source: "s/", allOrNothing: true,
+		line: func(*shop, uint64) string { return "move s/ p/ -prefix -force" }},
 }
 
 // saved runs a command that saves p/ in a new file, and returns the file's name as a word.

@@ -68,7 +68,8 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 			"granted": client.WithLease(first), "expired": client.WithTTL(5 * time.Second),
 		}
 		stored := map[string]client.WriteOption{
-			"absent": nil, "plain": client.WithLease(0), "ttl": client.WithTTL(2 * time.Minute), "granted": client.WithLease(second),
+			"absent": nil, "plain": client.WithLease(0), "ttl": client.WithTTL(2 * time.Minute),
+			"granted": client.WithLease(second),
 		}
 		var source, damage []client.Op
 		want := withFillers(map[string]string{})
@@ -104,12 +105,14 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 			}
 		}
 
-		if code, text := run(t, s.shell, line+" -dry-run -exit-code"); code != print.ExitFailed || s.revision() != revision {
+		code, text := run(t, s.shell, line+" -dry-run -exit-code")
+		if code != print.ExitFailed || s.revision() != revision {
 			t.Errorf("a dry run with changes has exit code %d:\n%s", code, text)
 		}
 		output := must(t, s.shell, line)
 		s.expect("p/", want, "after the plan")
-		if warnings := strings.Count(output, "not atomic"); isAtomic != (s.revision() == revision+1) || isAtomic != (warnings < 2) {
+		warnings := strings.Count(output, "not atomic")
+		if isAtomic != (s.revision() == revision+1) || isAtomic != (warnings < 2) {
 			t.Errorf("the plan has made %d revisions, and says:\n%s", s.revision()-revision, output)
 		}
 		if !orPanic(s.admin.Txn(ctx, client.Txn{If: []client.Compare{lock.Held()}})).Succeeded {
@@ -120,7 +123,8 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 		}
 
 		_, undo, found := strings.Cut(output, "To undo")
-		if isOneLine := strings.HasPrefix(undo, ": `undo "); found == (c.name == "import") || (found && isOneLine != isAtomic) {
+		isOneLine := strings.HasPrefix(undo, ": `undo ")
+		if found == (c.name == "import") || (found && isOneLine != isAtomic) {
 			t.Fatalf("the way to undo is wrong:\n%s", output)
 		}
 		for _, line := range advised(undo) {
@@ -223,7 +227,8 @@ func TestAdviceFinishesAnInterruptedPlan(t *testing.T) {
 		if len(lines) != 1 {
 			t.Fatalf("exit code %d:\n%s", code, output)
 		}
-		if code, text := run(t, s.shell, lines[0]); code != print.ExitOK && (c.name != "move" || len(s.keys("s/")) > 0) {
+		code, text := run(t, s.shell, lines[0])
+		if code != print.ExitOK && (c.name != "move" || len(s.keys("s/")) > 0) {
 			t.Errorf("%s has exit code %d:\n%s", lines[0], code, text)
 		}
 		s.expect("p/", want, "after the advice")
@@ -328,7 +333,8 @@ func TestLargeRevertSavesItsSource(t *testing.T) {
 			line, _ := s.accident(c, nil, nil)
 			_, output := s.interrupted(line, 2)
 			lines := advised(output[:strings.Index(output, "\n")]) // before the first write
-			if files := saved(); len(files) != 1 || len(lines) == 0 || !strings.Contains(lines[len(lines)-1], files[0]) {
+			files := saved()
+			if len(files) != 1 || len(lines) == 0 || !strings.Contains(lines[len(lines)-1], files[0]) {
 				t.Fatalf("%s has saved %q, and says:\n%s", c.name, files, output)
 			}
 			orPanic(s.admin.Put(t.Context(), "elsewhere", nil))
@@ -362,7 +368,8 @@ func TestPruneSparesWhatItHasNotRead(t *testing.T) {
 		must(t, s.shell, "import "+syntax.Quote(dir)+" p/ -prune")
 		want := map[string]string{"a": "new", ".htpasswd": "old", ".git/x": "old"}
 		s.expect("p/", want, "after the import")
-		for _, input := range []string{"404: Not Found", `{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}`} {
+		const partial = `{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true}`
+		for _, input := range []string{"404: Not Found", partial} {
 			s.shell.Env.In = strings.NewReader(input)
 			if code, output := run(t, s.shell, "import - p/ -prune"); code != print.ExitUsage {
 				t.Errorf("%s: exit code %d:\n%s", input, code, output)
@@ -380,14 +387,16 @@ func TestPrefixEndsWithItsSeparator(t *testing.T) {
 		saved, exported := syntax.Quote(filepath.Join(dir, "all.kv")), syntax.Quote(filepath.Join(dir, "users.json"))
 		must(t, s.shell, "put user:1 ann; put username x; backup "+saved)
 		for _, line := range []string{
-			"export " + exported + " user", "revert user 3 -prefix", "restore " + saved + " user", "import " + exported + " user",
+			"export " + exported + " user", "revert user 3 -prefix", "restore " + saved + " user",
+			"import " + exported + " user",
 		} {
 			must(t, s.shell, "put username y; put user:1 ann")
 			if !strings.HasPrefix(line, "export") {
 				must(t, s.shell, "put user:1 bad")
 			}
 			code, output := run(t, s.shell, line)
-			if lines := advised(output); code != print.ExitUsage || len(lines) != 1 || !strings.Contains(lines[0], " user:") {
+			lines := advised(output)
+			if code != print.ExitUsage || len(lines) != 1 || !strings.Contains(lines[0], " user:") {
 				t.Fatalf("%s has exit code %d:\n%s", line, code, output)
 			}
 			must(t, s.shell, advised(output)[0])

@@ -39,7 +39,8 @@ var separators = []string{"/", ":", "_", ".", "-"}
 func refusePrefix(prefix, why string, hasKeys func(prefix string) bool, line func(prefix string) string) error {
 	i := max(slices.IndexFunc(separators, func(s string) bool { return hasKeys(prefix + s) }), 0)
 	err := command.Misuse("PREFIX must end with a separator such as %s, because %s", separators[i], why)
-	return kverr.Advise(err, "Write `"+line(prefix+separators[i])+"`. If you mean "+syntax.Quote(prefix)+", add "+asIs+".")
+	whole := line(prefix + separators[i])
+	return kverr.Advise(err, "Write `"+whole+"`. If you mean "+syntax.Quote(prefix)+", add "+asIs+".")
 }
 
 // coversOthers is the reason for refusePrefix, for a command that reads or deletes all keys with a prefix.

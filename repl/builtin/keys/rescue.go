@@ -13,8 +13,8 @@ import (
 )
 
 // rescue saves the source of a revert or an undo in a file. Such a plan of several transactions can push its own source
-// out of the history. If it is then interrupted, the keys that it has not put yet would be lost for good. All methods work on nil,
-// which stands for a plan whose source is elsewhere.
+// out of the history. If it is then interrupted, the keys that it has not put yet would be lost for good. All methods
+// work on nil, which stands for a plan whose source is elsewhere.
 type rescue struct {
 	keys     client.Range
 	revision uint64
@@ -84,7 +84,8 @@ func (s *rescue) isSafe(ctx context.Context, r *planRun) bool {
 	switch {
 	case err != nil || s.revision+1 < status.OldestRevision:
 		return false
-	case status.MaxHistoryChanges == 0: // etcd does not tell its limits, so only a shell with files takes the precaution
+	case status.MaxHistoryChanges == 0:
+		// etcd does not tell its limits, so only a shell with files takes the precaution.
 		return r.env.IsGuest()
 	case status.HistoryChanges >= status.MaxHistoryChanges || status.HistoryBytes >= status.MaxHistoryBytes:
 		return false
@@ -97,7 +98,8 @@ func (s *rescue) isSafe(ctx context.Context, r *planRun) bool {
 // howToFinish is that of planRun.
 func (s *rescue) howToFinish(r *planRun) string {
 	if s.isPartial {
-		return "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it. If the history has lost the old values by then, `" +
+		return "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it. " +
+			"If the history has lost the old values by then, `" +
 			fileLine(r.env, "import", s.file, "", nil) + "` puts them back"
 	}
 	return "`" + fileLine(r.env, "restore", s.file, "", flagIf(r.yes, "-y")) + "` finishes it"

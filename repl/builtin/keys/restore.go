@@ -28,7 +28,8 @@ var restore = &command.Command{
 		"standard input.\n" + planRules,
 	Example: "restore users.kv -dry-run",
 	MoreExamples: []string{
-		"restore users.kv -y", "restore all.kv shop/ -dry-run -prev -exit-code", "restore all.kv user -as-is -if-rev 12",
+		"restore users.kv -y", "restore all.kv shop/ -dry-run -prev -exit-code",
+		"restore all.kv user -as-is -if-rev 12",
 	},
 	New: func(f *flag.FlagSet) command.Run {
 		var r restoring

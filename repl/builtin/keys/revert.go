@@ -23,7 +23,8 @@ var revert = &command.Command{
 		"lists it.\n\n" +
 		"With -prefix, it works as `restore` does: it asks first, puts the keys that differ, and deletes newer\n" +
 		"keys unless they have a lease. With -by, it takes back only what that user has done since REV, and deletes\n" +
-		"the keys that the user has created. A key that somebody else has written afterwards is left out.\n" + planRules + "\n\n" + timeForms,
+		"the keys that the user has created. A key that somebody else has written afterwards is left out.\n" +
+		planRules + "\n\n" + timeForms,
 	Example: "revert greeting 12",
 	MoreExamples: []string{
 		"revert user/ 12 -prefix -dry-run -prev -exit-code", "revert user/ 1s -prefix -y",
@@ -119,7 +120,8 @@ func (r reverting) plan(ctx context.Context, env *command.Env, revision uint64) 
 	}
 	p, err := backup.NewUserRevertPlan(ctx, env.Client, r.keys, revision, r.by, progress(env, "compared"))
 	if err == nil && hasNoKeys(p) && p.Same+p.Overwritten == 0 { // the name may be misspelled
-		err = command.NotFound("%s has changed no keys %s after revision %d", syntax.Quote(r.by), which(r.keys), revision)
+		err = command.NotFound("%s has changed no keys %s after revision %d",
+			syntax.Quote(r.by), which(r.keys), revision)
 	}
 	return p, fmt.Sprintf("To take back what %s has done after revision %d:", syntax.Quote(r.by), revision), err
 }
@@ -130,7 +132,8 @@ func explainAuthor(err error) error {
 		return err
 	}
 	refusal := command.Misuse("-by needs authors, which only a secured cluster records")
-	return kverr.Advise(refusal, "Leave -by out. `undo REV` takes back a single revision, and leaves all other writes alone.")
+	return kverr.Advise(refusal,
+		"Leave -by out. `undo REV` takes back a single revision, and leaves all other writes alone.")
 }
 
 // revertKey puts one key back.

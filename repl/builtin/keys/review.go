@@ -139,7 +139,9 @@ func (r review) confirm() (bool, error) {
 			break
 		}
 		newest = append(newest, d)
-		slices.SortStableFunc(newest, func(a, b backup.Difference) int { return cmp.Compare(b.ModRevision, a.ModRevision) })
+		slices.SortStableFunc(newest, func(a, b backup.Difference) int {
+			return cmp.Compare(b.ModRevision, a.ModRevision)
+		})
 		newest = newest[:min(len(newest), mostAskedKeys)]
 	}
 	var lines []string

@@ -17,7 +17,7 @@ import (
 // Undo is the command `undo`. The playground in a browser tab gives it a second form.
 var Undo = &command.Command{
 	Name: "undo", Args: "[REV]", Help: "Take back the changes of one revision.", Writes: true,
-	More: "`history PREFIX -prefix` shows the revisions. All other writes stay. If one of the keys was written since,\n" +
+	More: "`history PREFIX -prefix` shows the revisions. All other writes stay. If one key was written since,\n" +
 		"nothing changes, unless -partial is given. A key that the revision has created is deleted, even if it has\n" +
 		"a lease. Locks and the end of a lease are not taken back. A person is asked first. You can undo an undo.\n" +
 		planRules,

@@ -27,8 +27,8 @@ func TestUndoNamesKeysThatWereWrittenSince(t *testing.T) {
 		must(t, s.shell, "put p/c old")
 		time.Sleep(2 * time.Second) // the end of a lease is nobody's write
 		code, output := run(t, s.shell, "undo 5")
-		if code != print.ExitFailed || !strings.Contains(output, "1 key cannot be taken back, because of a later write: "+
-			"p/b at revision 6 by pricing") {
+		const later = "1 key cannot be taken back, because of a later write: p/b at revision 6 by pricing"
+		if code != print.ExitFailed || !strings.Contains(output, later) {
 			t.Fatalf("exit code %d:\n%s", code, output)
 		}
 		s.expect("p/", map[string]string{"a": "bad", "b": "fix", "c": "old", "e": "good"}, "after the refusal")
@@ -106,8 +106,9 @@ func TestFolderHistoryShowsWhoDidWhat(t *testing.T) {
 				t.Errorf("%s lacks %q:\n%s", line, want, output)
 			}
 		}
-		if output := must(t, s.shell, "compact 5; history p/ -prefix"); !strings.Contains(output, "Older changes are gone") {
-			t.Errorf("after a compaction:\n%s", output)
+		compacted := must(t, s.shell, "compact 5; history p/ -prefix")
+		if !strings.Contains(compacted, "Older changes are gone") {
+			t.Errorf("after a compaction:\n%s", compacted)
 		}
 	})
 }
@@ -119,8 +120,8 @@ func TestUserWithoutAGrantLearnsNothing(t *testing.T) {
 		writer := s.shellOf(s.user("writer", client.Grants{Read: own, Write: own}))
 		reader := s.shellOf(s.user("reader", client.Grants{Read: []string{""}, Write: own}))
 		for _, line := range []string{
-			"undo 3", "undo 3 -partial", "undo 3 -dry-run -prev", "undo 4", "history '' -prefix", "history secret/ -prefix",
-			"revert '' 2 -prefix -by deploy -y", "history secret/", "compare -rev 2",
+			"undo 3", "undo 3 -partial", "undo 3 -dry-run -prev", "undo 4", "history '' -prefix",
+			"history secret/ -prefix", "revert '' 2 -prefix -by deploy -y", "history secret/", "compare -rev 2",
 		} {
 			code, output := run(t, writer, line)
 			if code == print.ExitOK || strings.Contains(output, "name") || strings.Contains(output, "hidden") {

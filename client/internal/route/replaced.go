@@ -52,7 +52,9 @@ func (f failure) isOther() bool {
 func (a *attempts) errReplaced() *kverr.Error {
 	const text = "the cluster was replaced, as by kv recover or a restore; connect again and read the current state"
 	e := a.failures[slices.IndexFunc(a.failures, failure.isOther)].err
-	return e.Withf("%s (%s)", text, a.list(nil)).WithAdvice("Start this program again to connect to the new cluster.")
+	const advice = "First make sure that the new cluster has your keys, because a node that was started with " +
+		"-bootstrap by mistake has none. Then start this program again."
+	return e.Withf("%s (%s)", text, a.list(nil)).WithAdvice(advice)
 }
 
 type onReplacedKey struct{}

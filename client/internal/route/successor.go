@@ -63,7 +63,8 @@ func (r *Router) noteMismatch(e *kverr.Error) *kverr.Error {
 	if r.succession.declined.Load() {
 		return e
 	}
-	return e.WithAdvice("").WithCause(ErrReconnecting)
+	const text = "%s; the client waits for its own cluster, or for a restored one whose revision has jumped above %d"
+	return e.Withf(text, e.Text, r.succession.seen.Load()).WithAdvice("").WithCause(ErrReconnecting)
 }
 
 // searchSuccessor surveys the addresses for as long as they show the same successor. It offers that successor when

@@ -279,6 +279,10 @@ failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Lin
 cancellations: ## time the puts of 16 writers that cancel some calls, beside a frozen member. Needs Linux
 	$(GO) test -run '^$$' -bench '^BenchmarkCancellations$$' -benchtime 1x $(FLAGS) ./cmd/kv
 
+large-changes: ## kill the leader in changes of 10,000 keys, and a revert of 200,000. Time the puts beside a change
+	KV_LONG=1 $(GO) test -count 1 -run '^Test(NoReaderSeesAPartOfAChange|PrintedLineFinishesAKilledRevert)$$' \
+		-bench '^BenchmarkPutsBesideALargeChange$$' -benchtime 20x $(FLAGS) ./cmd/kv
+
 ## Releases (see cmd/internal/README.md)
 
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64

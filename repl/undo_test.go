@@ -98,7 +98,7 @@ func TestPruneAsks(t *testing.T) {
 			return false
 		}
 		p.types("put u/a 1; export $dir/u.json u/; put u/b 1; import $dir/u.json u/ -prune; expect get u/b == 1", 0)
-		if !strings.HasSuffix(asked, "This deletes 1 key: u/b. Import?") {
+		if !strings.HasPrefix(asked, "  delete  u/b  1\n") || !strings.HasSuffix(asked, "Import?") {
 			p.Errorf("the question is %q", asked)
 		}
 		p.types("import $dir/u.json u/ -prune -y", 0, "1 deleted")
@@ -144,9 +144,9 @@ func TestUndoAfterAQuietNight(t *testing.T) {
 
 // fill gives keys with a prefix a value.
 func (p *typist) fill(prefix string, keys int, value string) {
-	for from := 0; from < keys; from += 100 {
+	for from := 0; from < keys; from += 50 {
 		var txn client.Txn
-		for i := from; i < min(from+100, keys); i++ {
+		for i := from; i < min(from+50, keys); i++ {
 			txn.Then = append(txn.Then, client.OpPut(fmt.Sprint(prefix, i), []byte(value)))
 		}
 		if _, err := p.session.Env.Client.Txn(p.Context(), txn); err != nil {
@@ -157,7 +157,7 @@ func (p *typist) fill(prefix string, keys int, value string) {
 
 func TestLargeChangesHaveNoUndo(t *testing.T) {
 	t.Parallel()
-	const warning, noUndo, noValues = "an undo may not be possible", "There is no undo", "no longer has"
+	const warning, noUndo = "an undo may not be possible", "There is no undo"
 	for _, c := range []struct {
 		name    string
 		a, b    int    // the numbers of keys with these prefixes. The files have the keys of a/
@@ -172,10 +172,10 @@ func TestLargeChangesHaveNoUndo(t *testing.T) {
 		{"fits", 0, 290, "v", "restore $dir/a", false, "To undo"},
 		{"lies across the limit", 0, 5 * 64, "v", "restore $dir/a", true, "To undo"},
 		{"has too many bytes", 0, 4 * 64, strings.Repeat("v", 2000), "restore $dir/a", true, noUndo},
-		{"copies", 500, 1, "v", "put b/0 w; copy a/ b/ -prefix -force", true, noValues},
+		{"copies", 500, 1, "v", "put b/0 w; copy a/ b/ -prefix -force", true, noUndo},
 		{"copies to new keys", 500, 0, "v", "copy a/ b/ -prefix", false, "500 keys copied"},
-		{"moves", 250, 1, "v", "put b/0 w; move a/ b/ -prefix -force", true, noValues},
-		{"imports", 500, 1, "v", "put b/0 w; import $dir/a.json b/", true, noValues},
+		{"moves", 250, 1, "v", "put b/0 w; move a/ b/ -prefix -force", true, noUndo},
+		{"imports", 500, 1, "v", "put b/0 w; import $dir/a.json b/", true, noUndo},
 		{"is one transaction", 0, 500, "v", "delete b/ -prefix", false, "To undo"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -196,7 +196,7 @@ func TestLargeChangesHaveNoUndo(t *testing.T) {
 					p.pastes("")
 					p.types(fmt.Sprintf("expect list b/ -count == %d", c.b), 0)
 				}
-			}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes = 300, 300_000 })
+			}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes, c.Limits.MaxTxnOps = 300, 300_000, 64 })
 		})
 	}
 }
@@ -208,7 +208,26 @@ func TestWarningOfNoUndoComesBeforeTheQuestion(t *testing.T) {
 		p.fill("b/", 200, "v")
 		p.types("restore $dir/a", 0, "Restore?", "an undo may not be possible", "make a backup", "Nothing was changed.")
 		p.types("restore $dir/a -dry-run", 0, "an undo may not be possible")
-	}, func(c *node.Config) { c.HistoryRevisions = 100 })
+	}, func(c *node.Config) { c.HistoryRevisions, c.Limits.MaxTxnOps = 100, 128 })
+}
+
+// The history holds the move, but not the move and the revert of its source.
+func TestUndoOfALargeMoveSavesItsTarget(t *testing.T) {
+	t.Chdir(t.TempDir())
+	withTypist(t, 1, true, func(p *typist) {
+		p.agrees()
+		p.fill("a/", 120, "a")
+		p.fill("b/", 120, "b")
+		p.types("move a/ b/ -prefix -force", 0, "an undo may not be possible")
+		_, undo, _ := strings.Cut(p.shown, "To undo")
+		for i, line := range strings.Split(undo, "`") {
+			if i%2 == 1 {
+				p.types(line, 0)
+				time.Sleep(time.Second) // for the compactor
+			}
+		}
+		p.types("expect list a/ -count == 120; expect get a/0 == a; expect get b/0 == b; expect get b/119 == b", 0)
+	}, func(c *node.Config) { c.HistoryRevisions, c.Limits.MaxTxnOps = 300, 128 })
 }
 
 // The history is fuller than its limit, because it keeps a large deletion as a whole. That says nothing about the undo.

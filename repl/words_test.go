@@ -179,15 +179,14 @@ func TestRevertAsksBeforeALoss(t *testing.T) {
 func TestUndoNamesLaterWrites(t *testing.T) {
 	t.Parallel()
 	youngAndCompacted(t, func(p *typist) {
-		p.types("put u/a 1; put u/b 1; put u/c 1; delete u/ -prefix -y", 0, "revert u/ 4 -prefix")
+		p.types("put u/a 1; put u/b 1; put u/c 1; delete u/ -prefix -y", 0, "`undo 5`")
 		p.types("put u/b 2; put u/new 1; backup $dir/undo -rev 4 u/", 0)
 		if !p.isCompacted { // the typist compacts before each line
-			p.types("revert u/ 4 -prefix", 0, "deletes 1 key written after revision 4: u/new.", "Revert?")
+			p.types("revert u/ 4 -prefix", 0, "delete u/new 1 change u/b -2 +1 add u/a", "Revert?")
 		}
-		p.types("restore $dir/undo", 0,
-			"deletes 1 key written after revision 4: u/new.", "overwrites 1 key written after revision 4: u/b.")
+		p.types("restore $dir/undo", 0, "delete u/new 1 change u/b -2 +1 add u/a")
 		p.types("put u/1 1; put u/2 1; put u/3 1; put u/4 1; put u/5 1; put u/6 1; restore $dir/undo", 0,
-			"deletes 7 keys written after revision 4: u/6, u/5, u/4, u/3, u/2 and 2 more.")
+			"delete u/6 1 delete u/5 1 delete u/4 1 delete u/3 1 delete u/2 1 and 5 more")
 	})
 }
 
@@ -198,7 +197,7 @@ func TestFlagsOfOtherCommands(t *testing.T) {
 			"watch -limit 3":             "here you can use -at, -count,",
 			"copy a b -y":                "-force",
 			"remove n1 -force":           "use -y",
-			"history a -n 3":             "here you can use -limit",
+			"history a -n 3":             "here you can use -by, -limit",
 			"members --json":             "write -o json",
 			"status -at n1":              "status [MEMBER]",
 			"put a 1 -rev 3":             "did you mean -if-rev?",
@@ -223,7 +222,7 @@ func TestUndoOutsideAPlayground(t *testing.T) {
 	s := New(Config{Out: &out, Err: &out})
 	defer s.Close()
 	s.Run(t.Context(), "undo")
-	if !strings.Contains(out.String(), "`revert KEY REV`") || strings.Contains(out.String(), "heal") {
+	if !strings.Contains(out.String(), "`history '' -prefix`") || strings.Contains(out.String(), "heal") {
 		t.Errorf("the answer is %s", &out)
 	}
 }

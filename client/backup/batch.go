@@ -58,8 +58,8 @@ func (a *apply) execute(ctx context.Context, b *batch) (isFinished bool) {
 		case isTooLarge && len(b.changes) > 1:
 			a.record(settled{done: done})
 			return false
-		case errors.Is(err, client.ErrLeaseNotFound) && round < mostRereads && p.leases.client != nil:
-			err = p.verifyLeases(ctx, b.changes)
+		case isOneOf(err, refusedLease) && round < mostRereads && p.leases.client != nil:
+			err = p.verifyLeases(ctx, b.changes, err)
 			s.todo = b.changes
 		case err == nil:
 			s, err = a.settle(ctx, b, round)
@@ -151,8 +151,12 @@ func (p *Plan) bytesOf(c change) int {
 	return size
 }
 
-// verifyLeases finds the changes whose lease has ended since the comparison. txnOf then decides on them again.
-func (p *Plan) verifyLeases(ctx context.Context, changes []spooled) error {
+// refusedLease are the errors of a transaction that may attach a key to a lease which has ended, or is another user's.
+var refusedLease = []error{client.ErrLeaseNotFound, client.ErrPermissionDenied}
+
+// verifyLeases finds the changes that cannot have the lease of their source. txnOf then decides on them again. If a
+// refusal for a lack of permission has another cause, verifyLeases returns it.
+func (p *Plan) verifyLeases(ctx context.Context, changes []spooled, refusal error) error {
 	var sources []*source
 	for i, c := range changes {
 		if c.Kind == Put && c.source.state == leaserule.LeaseLives && !c.KeepsLease {
@@ -161,6 +165,10 @@ func (p *Plan) verifyLeases(ctx context.Context, changes []spooled) error {
 	}
 	if err := p.leases.verify(ctx, sources); err != nil {
 		return notDone(err)
+	}
+	isCorrected := slices.ContainsFunc(sources, func(s *source) bool { return s.state != leaserule.LeaseLives })
+	if !isCorrected && errors.Is(refusal, client.ErrPermissionDenied) {
+		return refusal
 	}
 	return nil
 }

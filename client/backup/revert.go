@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"kv/client"
 	"kv/client/internal/leaserule"
@@ -122,9 +121,6 @@ func (p *Plan) takeBack(
 // version 6, only an expiry can be told, by its author.
 func hasEndedLease(c client.Change) bool { return c.LeaseEnded || c.KV.ModifiedBy == "(lease)" }
 
-// expiryDelay is how long a key may outlive its TTL without a renewal, while the leader ends its lease.
-const expiryDelay = time.Second
-
 // pastSource returns a key as it was before a difference.
 func (p *Plan) pastSource(d client.Difference) source {
 	old, detached := d.Before, d.Detached
@@ -146,7 +142,7 @@ func (p *Plan) pastSource(d client.Difference) source {
 		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.Expired
 	case old.TTL == 0: // from before cluster version 6; the lease may have ended only because the key was written
 		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.ExpiryUnknown
-	case detached != nil && detached.KV.ModifiedAt.Sub(old.ModifiedAt) > old.TTL+expiryDelay: // somebody renewed it
+	case detached != nil && detached.KV.ModifiedAt.Sub(old.ModifiedAt) > old.TTL: // somebody may have renewed it
 		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.ExpiryUnknown
 	default:
 		s.state, s.expires = leaserule.HasTimeLeft, p.leases.expiryOf(*old)

@@ -182,16 +182,16 @@ func (k *keyboard) completes(name, start, quote string) bool {
 	return true
 }
 
-// expectPasted deletes the only key, and pastes the line with which kv advises to undo that. Into the other shells, it
-// also pastes the name as kv quotes it for sh alone.
+// expectPasted pastes a line that kv advises for a key. Into the other shells, it also pastes the name as kv quotes it
+// for sh alone.
 func (k *keyboard) expectPasted(name string) {
 	k.t.Helper()
 	var note strings.Builder
 	session := repl.New(repl.Config{Client: k.keys, Out: io.Discard, Err: &note})
-	session.Run(k.t.Context(), "delete -prefix -- "+syntax.Quote(name))
+	session.Run(k.t.Context(), "revert -dry-run -- "+syntax.Quote(name)+" 1")
 	session.Close()
-	_, line, _ := strings.Cut(note.String(), "is compacted: `")
-	line, _, found := strings.Cut(line, "`. That also")
+	_, line, _ := strings.Cut(note.String(), "needs -prefix\n`")
+	line, _, found := strings.Cut(line, "` shows how")
 	if !found {
 		k.t.Fatalf("there is no line to paste in %q", &note)
 	}

@@ -14,7 +14,8 @@ import (
 
 // sampleValues has at least two valid values for each flag.
 var sampleValues = strings.Fields(`1 2 10ms 20ms 1s 2s true false json csv auto never debug info text key value
-	:7001 :7002 put=1 get=1 kill cut 1Mbit/s 2Mbit/s 64KiB 128KiB env yaml windows-1252 utf-8 1.5 2.5 100 200 3 4 step`)
+	:7001 :7002 put=1 get=1 kill cut 1Mbit/s 2Mbit/s 64KiB 128KiB env yaml windows-1252 utf-8 1.5 2.5 100 200 3 4 step
+	skip include`)
 
 // TestNoFlagIsIgnored gives each flag of each command an empty value, and two different values.
 func TestNoFlagIsIgnored(t *testing.T) {

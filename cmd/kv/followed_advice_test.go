@@ -149,7 +149,7 @@ var hintRows = map[string]mistake{
 var promptHints = []string{
 	"node", "init", "recover", "secret", "login", "logout", "migrate", "completion", "version", "repl", "playground",
 	"bench", "context", "q", ":q", "next", "back", "again", "hint", "skip", "chaos stop", "cls", "man COMMAND",
-	"sleep TIME", "record", "undo", "tutorial",
+	"sleep TIME", "record", "tutorial",
 }
 
 // otherRows are the mistakes whose advice is not that of a hint alone.

@@ -81,23 +81,16 @@ func testLock(t *testing.T, address string) {
 		p.ends(t, 0, fmt.Sprintln(ours.Key, ours.CreateRevision))
 		queueOf(t, c, "locks/both", 0)
 	})
-	t.Run("data that is named by its lease", func(t *testing.T) {
+	t.Run("a key that is named by its granted lease", func(t *testing.T) {
 		session, err := concurrency.NewSession(t.Context(), c, time.Hour)
 		must(t, err)
 		defer session.Close(t.Context())
 		data := fmt.Sprintf("locks/data/%x", session.Lease())
 		must(t, errOf(c.Put(t.Context(), data, []byte("10.0.0.1"), client.WithLease(session.Lease()))))
 		leader, err := concurrency.NewElection(session, "locks/data").Leader(t.Context())
-		if c.IsEtcd(t.Context()) { // with a lease of etcd, that is how etcd's clients write a candidate
-			if leader.Key != data {
-				t.Errorf("the leader is %q, %v", leader.Key, err)
-			}
-			return
-		}
-		if err != concurrency.ErrNotElected {
+		if leader.Key != data { // that is how etcd's clients write a candidate, whatever the ID of their lease
 			t.Errorf("the leader is %q, %v", leader.Key, err)
 		}
-		must(t, concurrency.NewMutex(session, "locks/data").TryLock(t.Context()))
 	})
 	t.Run("signals", func(t *testing.T) {
 		p := lock(t, "locks/signal", "-run", `trap 'echo tidy; exit 0' INT; echo ready; while :; do sleep 0.05; done`)

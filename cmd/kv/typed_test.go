@@ -59,7 +59,7 @@ func TestTypedCommandsAsk(t *testing.T) {
 		{"kv delete typed/ -prefix -o json", `Delete the 3 keys.*`, "\x03"},
 		{"kv txn 'delete typed/ -prefix'", `Delete the 3 keys that begin with typed/\?`, "no\r"},
 		{"kv lease revoke 770", `Revoke lease 770 and delete its 2 keys\?`, "n\r"},
-		{"kv restore " + file, `(?s)1 to delete.*typed/c.*\?`, "n\r"},
+		{"kv restore " + file, `(?s)typed/c.*1 to delete.*\?`, "n\r"},
 		{"kv revert typed/c 1", `Delete typed/c\?`, "n\r"},
 	} {
 		run(c.line)

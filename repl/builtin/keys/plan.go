@@ -82,6 +82,8 @@ type planRun struct {
 	// they mean the same later. For example, they have a revision in place of a time.
 	verb              string
 	args, sourceFlags []string
+	// isPiped: the source is standard input or a pipe, which a later line cannot read again.
+	isPiped bool
 	// summary says what the plan changes.
 	summary string
 	// written are the ranges that the plan changes, in the order in which an undo must revert them. reviewed are those
@@ -122,8 +124,11 @@ func (r *planRun) run(ctx context.Context) (any, error) {
 		}
 	}
 	result, err := r.apply(ctx)
-	if p.Count > 0 && p.Expired == p.Count {
+	switch {
+	case p.Expired > 0 && p.Expired == p.Count:
 		r.env.Note("Each key of the source has expired, so none comes back.")
+	case p.Expired > 0 && r.verb == "undo": // a restore or a revert of a folder of sessions always has such keys
+		r.env.Note("%s of that revision would have expired by now.", words.Count(p.Expired, "old value"))
 	}
 	if r.tellsUndo {
 		undo.note(ctx, result)
@@ -165,15 +170,27 @@ func (r *planRun) line(flags ...string) string {
 	return commandLine(r.env, append([]string{r.verb}, r.args...), slices.Concat(r.sourceFlags, flags))
 }
 
+// dryRunLine returns the line that compares the source with the store again.
+func (r *planRun) dryRunLine() string {
+	if r.rescue.isSaved() {
+		return r.rescue.line(r.env, "-dry-run")
+	}
+	return r.line("-dry-run")
+}
+
 // howToFinish returns a clause with the line that does what an interrupted run has left to do.
 func (r *planRun) howToFinish() string {
-	switch {
-	case r.rescue.isSaved():
+	if r.rescue.isSaved() {
 		return r.rescue.howToFinish(r)
-	case r.ifRevision != 0: // the writes of this run would make it fail, and without it a later fix could be erased
-		return "`" + r.line("-dry-run") + "` shows what is left to do"
 	}
-	return "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it"
+	how := "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it"
+	if r.ifRevision != 0 { // the writes of this run would make it fail, and without it a later fix could be erased
+		how = "`" + r.line("-dry-run") + "` shows what is left to do"
+	}
+	if r.isPiped {
+		how += ", if it gets the same input"
+	}
+	return how
 }
 
 // apply executes the plan.
@@ -261,7 +278,7 @@ func (r *planRun) leftOut(ctx context.Context, result backup.Result) (_ error, a
 	if meanwhile := result.Changed - p.Overwritten; meanwhile > 0 {
 		problems = append(problems, fmt.Sprintf("the %s has left out %s that other clients have changed: %s",
 			r.verb, words.Count(meanwhile, "key"), someKeys(result.Named[len(p.OverwrittenBy):], meanwhile)))
-		ways = append(ways, "`"+r.line("-dry-run")+"` shows how they differ.")
+		ways = append(ways, "`"+r.dryRunLine()+"` shows how they differ.")
 	}
 	if result.Missing > 0 {
 		problems = append(problems, describeMissing(result.Missing, result.MissingKeys))
@@ -359,4 +376,9 @@ func commandLine(env *command.Env, words, flags []string) string {
 // fileLine returns a line of import, export or restore for advice. It leaves out an empty prefix.
 func fileLine(env *command.Env, verb, name, prefix string, flags []string) string {
 	return commandLine(env, append([]string{verb, name}, flagIf(prefix != "", prefix)...), flags)
+}
+
+// isPipe reports whether the name of a file stands for standard input, or for a pipe that a shell has made.
+func isPipe(name string) bool {
+	return name == "-" || name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/")
 }

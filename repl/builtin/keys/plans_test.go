@@ -124,7 +124,7 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 
 		_, undo, found := strings.Cut(output, "To undo")
 		isOneLine := strings.HasPrefix(undo, ": `undo ")
-		if found == (c.name == "import") || (found && isOneLine != isAtomic) {
+		if found == (c.name == "import" && isAtomic) || (found && isOneLine != isAtomic) {
 			t.Fatalf("the way to undo is wrong:\n%s", output)
 		}
 		for _, line := range advised(undo) {

@@ -95,14 +95,23 @@ func (s *rescue) isSafe(ctx context.Context, r *planRun) bool {
 	return r.plan.FitsHistory(status)
 }
 
+// line returns the command that reads the saved file.
+func (s *rescue) line(env *command.Env, flags ...string) string {
+	if s.isPartial {
+		return fileLine(env, "import", s.file, "", flags)
+	}
+	return fileLine(env, "restore", s.file, "", flags)
+}
+
 // howToFinish is that of planRun.
 func (s *rescue) howToFinish(r *planRun) string {
+	const cleanUp = ". Delete that file afterwards"
+	yes := flagIf(r.yes, "-y")
 	if s.isPartial {
-		return "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it. " +
-			"If the history has lost the old values by then, `" +
-			fileLine(r.env, "import", s.file, "", nil) + "` puts them back"
+		return "`" + r.line(yes...) + "` finishes it. If the history has lost the old values by then, `" +
+			s.line(r.env) + "` puts them back" + cleanUp
 	}
-	return "`" + fileLine(r.env, "restore", s.file, "", flagIf(r.yes, "-y")) + "` finishes it"
+	return "`" + s.line(r.env, yes...) + "` finishes it" + cleanUp
 }
 
 // remove deletes the file after success.

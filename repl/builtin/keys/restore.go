@@ -54,6 +54,7 @@ var restore = &command.Command{
 			r.noteOmissions(plan.Backup)
 			run := restoreRun(env, r.planFlags, plan, "restore", describeBackup(plan))
 			run.args, run.sourceFlags = args, flagIf(r.asIs, asIs)
+			run.isPiped = isPipe(r.file)
 			return run.run(ctx)
 		}
 	},

@@ -88,6 +88,10 @@ func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, err
 		return nil, err
 	}
 	revision, err := to.announce(ctx, env)
+	if errors.Is(err, client.ErrCompacted) && r.by != "" {
+		line := command.PasteLine(env.LineStart, []string{"history", keys.From}, []string{"-prefix", "-by", r.by})
+		err = kverr.Advise(err, "`"+line+"` shows the revisions. Give the last good one in place of the time.")
+	}
 	if err != nil {
 		return nil, err
 	}

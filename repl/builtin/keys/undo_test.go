@@ -85,9 +85,10 @@ func TestFolderHistoryShowsWhoDidWhat(t *testing.T) {
 		must(t, s.shellOf(s.deploy), "txn 'put p/c 2; delete p/b; put p/a 2; put q/a 2'")
 		must(t, s.shell, "put p/c 3")
 		for flags, want := range map[string]string{
-			"":                  "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|put 3 p/b 1|put 2 p/a 1|",
-			"-limit 2":          "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
-			"-since 10m":        "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
+			"":         "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|put 3 p/b 1|put 2 p/a 1|",
+			"-limit 2": "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
+			"-since 10m": "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|" +
+				"10 min ago, the store was at revision 3.|",
 			"-by deploy":        "put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
 			"-since 9h -by bob": "",
 		} {
@@ -133,6 +134,35 @@ func TestUserWithoutAGrantLearnsNothing(t *testing.T) {
 		}
 		if code, output := run(t, reader, "undo 3"); code != print.ExitFailed || s.revision() != 4 {
 			t.Errorf("for a user who may not write each key, the exit code is %d:\n%s", code, output)
+		}
+	})
+}
+
+// The key is overwritten a moment after its first deadline, which its owner has moved.
+func TestUndoDoesNotTakeARenewedKeyForExpired(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		must(t, s.shell, "put p/a good -ttl 4s")
+		time.Sleep(3 * time.Second)
+		orPanic(s.admin.KeepAlive(t.Context(), orPanic(s.admin.Get(t.Context(), "p/a")).KV.Lease))
+		time.Sleep(1500 * time.Millisecond)
+		must(t, s.shell, "put p/a bad")
+		if code, output := run(t, s.shell, "undo 3"); code != print.ExitFailed || !strings.Contains(output, "p/a") {
+			t.Errorf("exit code %d:\n%s", code, output)
+		}
+		s.expect("p/", map[string]string{"a": "bad"}, "after the undo")
+	})
+}
+
+func TestKeyWithTheLeaseOfAnotherUserGetsItsTimeLeft(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		grants := client.Grants{Read: []string{"p/"}, Write: []string{"p/"}}
+		must(t, s.shellOf(s.user("ann", grants)), "put p/a/ttl v -ttl 5m; put p/a/plain v")
+		time.Sleep(2 * time.Minute)
+		bob := s.shellOf(s.user("bob", grants))
+		must(t, bob, "copy p/a/ p/b/ -prefix; move p/a/ p/c/ -prefix")
+		s.expect("p/", map[string]string{"b/ttl": "v 3m", "b/plain": "v", "c/ttl": "v 3m", "c/plain": "v"}, "afterwards")
+		if code, output := run(t, bob, "copy p/b/ q/ -prefix"); code == print.ExitOK {
+			t.Errorf("a user without a grant has copied keys:\n%s", output)
 		}
 	})
 }

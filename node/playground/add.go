@@ -49,12 +49,12 @@ func (c *Cluster) openNew(name string) (*slot, *node.Node, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	s.mu.Lock()
-	s.disk.Slow(0) // nothing can interrupt the start, and all that asks for the node's state waits for it
+	s.lock()
+	s.disk.Slow(0) // nothing can interrupt the start
 	err = c.open(s, false)
 	s.change(func(fault.Fault) bool { return false }) // applies the faults again
 	n := s.node
-	s.mu.Unlock()
+	s.unlock()
 	if err != nil {
 		c.undoAdd(s, n)
 		return nil, nil, fmt.Errorf("add %s: %w", s.name, err)
@@ -85,8 +85,8 @@ func (c *Cluster) reserveSlot(name string) (*slot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	if state, why := s.is(); state != Wiped {
 		return nil, &StateError{s.name, state, why}
 	}
@@ -124,8 +124,8 @@ func (c *Cluster) slotFor(name string) (*slot, error) {
 func (c *Cluster) undoAdd(s *slot, n *node.Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	if s.node != n {
 		return
 	}

@@ -96,9 +96,9 @@ func (c *Cluster) startArranged(slots []*slot, a Arrangement) error {
 			options := storage.Options{SegmentBytes: configs[i].SegmentBytes}
 			err := cluster.writeDir(s.dir, cluster.Members[i], a.Logs[i], options)
 			if err == nil {
-				s.mu.Lock()
+				s.lock()
 				err = c.run(s, configs[i])
-				s.mu.Unlock()
+				s.unlock()
 			}
 			if err != nil {
 				s.abandon(configs[i])
@@ -113,8 +113,8 @@ func (c *Cluster) startArranged(slots []*slot, a Arrangement) error {
 // prepare binds the ports of a wiped node, and returns the configuration of its first run. The node stays Wiped until
 // it runs, so that no other call touches its directory.
 func (c *Cluster) prepare(s *slot) (node.Config, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	s.known = true
 	cfg := c.config(s)
 	err := c.bindPorts(s, &cfg)

@@ -91,8 +91,8 @@ func (c *Cluster) with(name string, do func(s *slot, state State, why error) err
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	state, why := s.is()
 	return do(s, state, why)
 }
@@ -112,7 +112,7 @@ func (c *Cluster) Stop(ctx context.Context, name string) error {
 			return &StateError{s.name, state, why}
 		}
 		c.records.act(time.Now(), kvv1.Event_ACTION_STOP, name)
-		s.node.Stop(ctx)
+		s.await(func() { s.node.Stop(ctx) })
 		s.release()
 		s.state = Stopped
 		return nil
@@ -161,13 +161,18 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 	}
 	c.records.started(s.name)
 	s.release()
+	before := s.state
+	s.state = Starting
 	err := c.run(s, c.config(s))
 	switch {
+	case err == nil:
+		return nil
 	case errors.Is(err, kverr.ErrRemoved):
 		s.state, err = Removed, s.removedError()
 	case safeguard.IsDiverged(err): // it was stopped just when it found that out
 		s.state = Diverged
 	default:
+		s.state = before
 		return err
 	}
 	return &StateError{s.name, s.state, err}

@@ -6,8 +6,8 @@ import "context"
 // clients, and writes nothing to its disk. Its connections stay open, and it reads what has arrived after
 // it resumes.
 func (s *slot) pause() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	if state, why := s.is(); state != Running {
 		return &StateError{s.name, state, why}
 	}
@@ -26,8 +26,8 @@ func (c *Cluster) Resume(_ context.Context, name string) error {
 }
 
 func (s *slot) resume() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	if state, why := s.is(); state != Paused {
 		return &StateError{s.name, state, why}
 	}

@@ -117,7 +117,9 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	}
 	for _, name := range names {
 		s := c.nodes[name]
+		s.lock()
 		err := c.open(s, name == founder)
+		s.unlock()
 		if errors.Is(err, kverr.ErrRemoved) {
 			s.state = Removed
 		} else if err != nil {

@@ -75,8 +75,8 @@ func (c *Cluster) erase(kept []string) error {
 
 // erase kills the node and deletes its data, whatever its state.
 func (s *slot) erase() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	return s.wipe()
 }
 
@@ -95,13 +95,13 @@ func (c *Cluster) enlist(ctx context.Context, name string, founder bool) error {
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
+	s.lock()
 	s.known = true
 	err = c.open(s, founder)
 	if err != nil {
 		s.state = Wiped
 	}
-	s.mu.Unlock()
+	s.unlock()
 	if err != nil {
 		return err
 	}

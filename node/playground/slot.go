@@ -37,6 +37,8 @@ const (
 	Removed State = "removed" // from the cluster
 	Wiped   State = "wiped"   // it has no data
 	Joining State = "joining"
+	// Starting is a node that Start is opening. With a slow disk, that takes long.
+	Starting State = "starting"
 	// Diverged is a node that has stopped to protect its data, because its committed log differs from that of another
 	// node. Only a lie or a bug leads to that. The node does not start again.
 	Diverged State = "diverged"
@@ -56,7 +58,10 @@ type slot struct {
 	faultsMu sync.Mutex
 	faults   []fault.Fault // guarded by faultsMu
 
-	// mu is held while the node starts or stops.
+	// acting is held during an action on the node, and is locked before mu. An action unlocks mu while it waits for the
+	// node, so that the page and the prompt can still read the state.
+	acting wait.Mutex
+
 	mu   wait.Mutex
 	node *node.Node // guarded by mu; nil before the first start
 	// state is the result of the last action on the node; see is.
@@ -76,6 +81,24 @@ func (c *Cluster) newSlot(name string) *slot {
 	trash := filepath.Join(c.trash(), name)
 	_ = os.RemoveAll(trash) // left by a process that was killed
 	return &slot{name: name, dir: filepath.Join(c.dir, name), disk: faultdisk.New(trash), state: Wiped}
+}
+
+// lock begins an action on the node.
+func (s *slot) lock() {
+	s.acting.Lock()
+	s.mu.Lock()
+}
+
+func (s *slot) unlock() {
+	s.mu.Unlock()
+	s.acting.Unlock()
+}
+
+// await lets others read the state while a part of an action runs. The slot is locked.
+func (s *slot) await(part func()) {
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	part()
 }
 
 // is returns the state of the node: Failed, Removed or Diverged, with the reason, if it stopped by itself, or else
@@ -184,16 +207,18 @@ func (c *Cluster) dialOptions(s *slot) []grpc.DialOption {
 	return append(options, grpc.WithContextDialer(s.process.Dial))
 }
 
-// run starts a node. The previous run may still have the data directory locked.
+// run starts a node. The slot is locked.
 func (c *Cluster) run(s *slot, cfg node.Config) error {
 	var n *node.Node
 	var err error
-	for end := time.Now().Add(unlockTimeout); ; time.Sleep(10 * time.Millisecond) {
-		n, err = node.Open(cfg)
-		if !errors.Is(err, storage.ErrLocked) || s.node == nil || time.Now().After(end) {
-			break
+	s.await(func() {
+		for end := time.Now().Add(unlockTimeout); ; time.Sleep(10 * time.Millisecond) {
+			n, err = node.Open(cfg) // the previous run may still have the data directory locked
+			if !errors.Is(err, storage.ErrLocked) || s.node == nil || time.Now().After(end) {
+				return
+			}
 		}
-	}
+	})
 	if err != nil {
 		s.process.Cut()
 		s.power.Cut()
@@ -215,8 +240,8 @@ func (s *slot) release() {
 
 // close stops the node for Cluster.Close.
 func (s *slot) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lock()
+	defer s.unlock()
 	defer s.freePorts()
 	if s.node == nil {
 		return

@@ -98,6 +98,8 @@ func (c Condition) causeOf(name string) Cause {
 	switch state := c.faults.States[name]; {
 	case state == playground.Paused:
 		return isPaused
+	case state == playground.Starting:
+		return isStarting
 	case state == playground.Wiped && isMember:
 		return CauseLostData
 	case !isMember && (state == playground.Wiped || state == ""):
@@ -153,10 +155,15 @@ func (c Condition) remedy(missing []Member, lacking int, which string) string {
 	return strings.Join(slices.Compact(steps), " ")
 }
 
-// lastResort points to recovery if a real cluster may have lost its majority for good.
-func (c Condition) lastResort(missing []Member) string {
+// MayNeedRecovery reports whether a real cluster that has no majority may have lost it for good.
+func (c Condition) MayNeedRecovery() bool {
 	isThere := func(m Member) bool { return c.Plays(m.Name) || (m.err == nil && m.Trouble != Empty) }
-	if c.IsEtcd || slices.ContainsFunc(missing, isThere) {
+	return !c.IsEtcd && !slices.ContainsFunc(c.missing(), isThere)
+}
+
+// lastResort points to recovery if the cluster may need it.
+func (c Condition) lastResort(missing []Member) string {
+	if !c.MayNeedRecovery() {
 		return ""
 	}
 	who := verb(len(missing), "it is", "they are")

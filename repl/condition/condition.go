@@ -305,6 +305,8 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 		mayBeLinked = true
 	}
 	switch {
+	case f.Faults.States[m.Name] == playground.Starting:
+		return Starting, 0
 	case f.Faults.Stop(m.Name):
 		return Down, 0
 	case IsStarting(own):

@@ -21,7 +21,7 @@ func adviseOnSilence(p *playground.Cluster) string {
 			return "\n`resume all` lets the paused nodes go on."
 		case playground.Stopped, playground.Killed, playground.Failed:
 			return "\n`start all` starts the nodes again."
-		case playground.Running, playground.Joining:
+		case playground.Running, playground.Joining, playground.Starting:
 			return ""
 		}
 	}

@@ -21,7 +21,8 @@ type node struct {
 
 var moods = map[playground.State]print.Mood{
 	playground.Running: print.Good, playground.Paused: print.Warning, playground.Joining: print.Warning,
-	playground.Killed: print.Bad, playground.Failed: print.Bad, playground.Diverged: print.Bad,
+	playground.Starting: print.Warning, playground.Killed: print.Bad,
+	playground.Failed: print.Bad, playground.Diverged: print.Bad,
 }
 
 var nodes = &command.Command{

@@ -14,6 +14,7 @@ import (
 	"kv/node/playground"
 	"kv/repl/command"
 	"kv/repl/lessons/fresh"
+	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
@@ -29,15 +30,21 @@ const repaired = "All nodes are running, and n1 is the leader."
 
 // confirmRemoval asks before a lesson removes nodes that it does not use, except the leftovers of another lesson.
 func confirmRemoval(env *command.Env, size int, leftovers []string) error {
-	var more []string
-	for _, n := range env.Playground.Nodes() {
-		gone := n.State == playground.Removed || n.State == playground.Wiped
-		if !gone && !slices.Contains(slices.Concat(nodes[:size], leftovers), n.Name) {
-			more = append(more, n.Name)
-		}
-	}
 	used := words.List(nodes[:size])
-	if len(more) > 0 && !env.Confirm("The lesson uses "+used+" only. Remove "+strings.Join(more, ", ")+"?") {
+	confirmed, _ := session.ConfirmCurrent(env, func() (string, error) {
+		var more []string
+		for _, n := range env.Playground.Nodes() {
+			gone := n.State == playground.Removed || n.State == playground.Wiped
+			if !gone && !slices.Contains(slices.Concat(nodes[:size], leftovers), n.Name) {
+				more = append(more, n.Name)
+			}
+		}
+		if len(more) == 0 {
+			return "", nil
+		}
+		return "The lesson uses " + used + " only. Remove " + strings.Join(more, ", ") + "?", nil
+	})
+	if !confirmed {
 		return errors.New("the lesson uses the nodes " + used + " only")
 	}
 	return nil

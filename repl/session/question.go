@@ -34,6 +34,26 @@ func NeedMajority(ctx context.Context, env *command.Env) error {
 	return err
 }
 
+// ConfirmCurrent asks a question that describes the cluster. Another shell may change the cluster while the person
+// thinks. So after a yes, describe runs again, and a question that has changed is asked anew. "" needs no answer.
+func ConfirmCurrent(env *command.Env, describe func() (question string, _ error)) (bool, error) {
+	preface, confirmed := "", ""
+	for {
+		question, err := describe()
+		switch {
+		case err != nil:
+			return false, err
+		case question == "", question == confirmed:
+			return true, nil
+		case !env.Confirm(preface + question):
+			return false, nil
+		case !IsAsked(env):
+			return true, nil
+		}
+		preface, confirmed = "The cluster has changed meanwhile. ", question
+	}
+}
+
 // Confirm asks whether to go on with a write, once NeedMajority has found that it can succeed.
 func Confirm(ctx context.Context, env *command.Env, text string) (bool, error) {
 	err := NeedMajority(ctx, env)

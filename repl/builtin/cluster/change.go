@@ -132,22 +132,32 @@ func (l lossOfVote) run(ctx context.Context, env *command.Env, word string, yes 
 		return nil, kverr.Advise(err, "Name the member; `members` lists them.")
 	}
 	if !yes {
-		confirmed, err := l.confirm(ctx, env, name)
+		confirmed, err := session.ConfirmCurrent(env, func() (string, error) {
+			ctx, stop := limitAnew(ctx, env)
+			defer stop()
+			return l.describe(ctx, env, name)
+		})
 		if !confirmed {
 			return nil, err
 		}
-		// The time that a person took to answer does not count, so the command's limit begins anew.
-		if timeout, isGiven := env.Client.Timeout(); isGiven && session.IsAsked(env) {
-			var stop func()
-			ctx, stop = env.Client.LimitOutage(ctx, timeout)
-			defer stop()
-		}
+		var stop func()
+		ctx, stop = limitAnew(ctx, env)
+		defer stop()
 	}
 	m, err := l.call(env.Client, ctx, name)
 	if err != nil {
 		return nil, l.explain(ctx, env, name, err)
 	}
 	return &m, nil
+}
+
+// limitAnew lets the limit of -timeout begin again, because the time that a person took to answer does not count.
+func limitAnew(ctx context.Context, env *command.Env) (_ context.Context, stop func()) {
+	timeout, isGiven := env.Client.Timeout()
+	if !isGiven || !session.IsAsked(env) {
+		return ctx, func() {}
+	}
+	return env.Client.LimitOutage(ctx, timeout)
 }
 
 // explain adds advice to an error.
@@ -165,21 +175,21 @@ func nameOf(ctx context.Context, env *command.Env, word string) (string, error) 
 	return command.First(names), err
 }
 
-// confirm asks whether to make the change. It fails without a question if the change cannot succeed.
-func (l lossOfVote) confirm(ctx context.Context, env *command.Env, name string) (bool, error) {
+// describe returns the question whether to make the change. It fails if the change cannot succeed.
+func (l lossOfVote) describe(ctx context.Context, env *command.Env, name string) (string, error) {
 	err := session.NeedMajority(ctx, env)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	if isNoMember(ctx, env, name) {
-		return false, l.explain(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
+		return "", l.explain(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
 	}
 	cluster := topologyOf(ctx, env)
 	loses, effect := cluster.apply(removal(name))
 	if loses && session.IsAsked(env) {
-		return false, l.unsafe(name, cluster.quorum())
+		return "", l.unsafe(name, cluster.quorum())
 	}
-	return env.Confirm(effect + strings.Replace(l.question, "NAME", name, 1)), nil
+	return effect + strings.Replace(l.question, "NAME", name, 1), nil
 }
 
 // unsafe returns the error with which the cluster would refuse a change that leaves no majority.

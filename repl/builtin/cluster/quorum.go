@@ -11,6 +11,7 @@ import (
 	"kv/node/playground"
 	"kv/repl/command"
 	"kv/repl/condition"
+	"kv/repl/session"
 )
 
 // topology is what a majority depends on. Learners do not count.
@@ -82,8 +83,16 @@ func (t *topology) apply(change Change) (loses bool, effect string) {
 // Confirm reports whether to go on with a change. It asks the person if the cluster would lose its
 // majority.
 func Confirm(ctx context.Context, env *command.Env, change Change) bool {
-	loses, effect := topologyOf(ctx, env).apply(change)
-	return !loses || env.Confirm(effect+"Continue?")
+	hasAsked := false
+	confirmed, _ := session.ConfirmCurrent(env, func() (string, error) {
+		loses, effect := topologyOf(ctx, env).apply(change)
+		if !loses && !hasAsked {
+			return "", nil
+		}
+		hasAsked = true
+		return effect + "Continue?", nil
+	})
+	return confirmed
 }
 
 // QuorumNow returns how many voters can work together now.

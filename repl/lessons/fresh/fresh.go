@@ -20,16 +20,19 @@ func MayReplace(ctx context.Context, env *command.Env, why string, unsure error)
 	if !session.IsAsked(env) {
 		return true
 	}
-	own, err := OwnersOf(env).UsersKeys(ctx, env, client.Prefix(""))
-	switch {
-	case ctx.Err() != nil:
-		return false
-	case len(own) > 0:
-		return env.Confirm(why + " Delete your keys (" + NameKeys(own) + ")?")
-	case err != nil || unsure != nil:
-		return env.Confirm(why + " This one does not answer, so it may have keys of yours. Delete its keys?")
-	}
-	return true
+	confirmed, _ := session.ConfirmCurrent(env, func() (string, error) { // the caller sees the error of ctx itself
+		own, err := OwnersOf(env).UsersKeys(ctx, env, client.Prefix(""))
+		switch {
+		case ctx.Err() != nil:
+			return "", ctx.Err()
+		case len(own) > 0:
+			return why + " Delete your keys (" + NameKeys(own) + ")?", nil
+		case err != nil || unsure != nil:
+			return why + " This one does not answer, so it may have keys of yours. Delete its keys?", nil
+		}
+		return "", nil
+	})
+	return confirmed
 }
 
 // CalmDown ends all faults, and what the session runs in the background. From then on, env has the session's own

@@ -63,7 +63,7 @@ func (s streams) recover() *command.Command {
 				if err := r.Run(); err != nil {
 					return nil, fmt.Errorf("%w; run the command again", err)
 				}
-				return recovered{r.Name, r.ClusterName, r.ClusterID, r.Keys, r.Revision, *dir}, nil
+				return recovered{r.Name, r.ClusterName, r.ClusterID, r.Keys, r.Revision, *dir, r.Learner}, nil
 			}
 		},
 	}
@@ -133,7 +133,8 @@ func (s survivor) Text() string {
 		s.Member, words.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
 	if s.Learner {
 		text += s.Member + " is a learner, for which no write has waited. " +
-			"If a voter is left, compare its last entry first.\n"
+			"If a voter is left, compare its last entry first.\n" +
+			"In the new cluster, " + s.Member + " votes and leads.\n"
 	}
 	switch {
 	case s.Removed:
@@ -162,11 +163,19 @@ type recovered struct {
 	Keys      int    `json:"keys"`
 	Revision  uint64 `json:"revision"`
 	DataDir   string `json:"data_dir"`
+
+	WasLearner bool `json:"was_learner,omitempty"`
 }
 
 // Text implements print.Texter.
 func (r recovered) Text() string {
-	return fmt.Sprintf("OK  %s is the only member of the new cluster %s, at revision %d. "+
+	text := fmt.Sprintf("OK  %s is the only member of the new cluster %s, at revision %d. "+
 		"Start it with:\n  kv node -data-dir %s",
 		r.Member, syntax.Quote(r.Cluster), r.Revision, words.ShellWord(r.DataDir))
+	if r.WasLearner {
+		text += "\n" + r.Member + " was a learner, and now votes and leads. If it is far from the new members, " +
+			"writes are slow.\nOnce three other voters have joined, make it a learner again with:\n" +
+			"  kv demote " + words.ShellWord(r.Member)
+	}
+	return text
 }

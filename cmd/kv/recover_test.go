@@ -101,3 +101,10 @@ func TestWarningOfLossNamesTheOtherVotersFirst(t *testing.T) {
 		t.Error("the warning does not say whether the new cluster is open")
 	}
 }
+
+func TestRecoveredLearnerIsToldToDemote(t *testing.T) {
+	text := recovered{Member: "far", WasLearner: true}.Text()
+	if !strings.Contains(text, "now votes and leads") || !strings.HasSuffix(text, "kv demote far") {
+		t.Errorf("the answer is\n%s", text)
+	}
+}

@@ -136,12 +136,12 @@ func (t *timers) ExpireElectionTimer(ctx context.Context) error {
 	defer t.mu.Unlock()
 	name := Name(t.cfg.ID)
 	switch state := t.library.raft().State(); {
-	case !t.cfg.Clock.Paused():
-		return kverr.ErrInvalid.Withf("the election timer of %q is running: hold all messages to control it", name)
 	case state == raft.Leader:
 		return kverr.ErrInvalid.Withf("%q is the leader, which has no election timer", name)
 	case !t.info.server(t.cfg.ID).Voter:
 		return kverr.ErrNotVoter.Withf("%q is a learner, which never starts an election", name)
+	case !t.cfg.Clock.Paused():
+		return kverr.ErrInvalid.Withf("the election timer of %q is running: hold all messages to control it", name)
 	case state == raft.Candidate:
 		return t.expireCandidate(ctx)
 	}

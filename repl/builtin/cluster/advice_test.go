@@ -324,3 +324,14 @@ func TestANameWins(t *testing.T) {
 		s.expect(shell, "remove follower", print.ExitOK, "follower is no longer a member")
 	})
 }
+
+// TestOnlyLearnerIsLeft: `health` at a learner names the way on, in case that the voters are lost.
+func TestOnlyLearnerIsLeft(t *testing.T) {
+	openAndSecured(t, func(s *site) {
+		s.create(addresses(1, 2, 3))
+		shell := s.shell(addresses(3))
+		s.expect(shell, "demote n3 -y; expect status n3 contains learner within 30s", print.ExitOK)
+		s.stop(1, 2)
+		s.expect(shell, "health", print.ExitNoQuorum, "stop n3, and run `kv recover`")
+	})
+}

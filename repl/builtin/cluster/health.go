@@ -280,12 +280,12 @@ func (v view) judgeMajority(failed error) finding {
 	case !q.Majority() && q.Reachable+len(v.startingVoters()) >= q.Needed():
 		return finding{bad, "majority", text, "Wait for the voters that are starting."}
 	case v.condition().MayHideMajority():
-		return finding{bad, "majority", text, v.advise(condition.CauseUnseenVoters)}
+		return finding{bad, "majority", text, v.advise(condition.CauseUnseenVoters) + v.lastResort()}
 	case v.condition().IsLeaderAlone():
 		return finding{bad, "majority", text, "Enough voters run, but too few answer the leader in time. See below."}
 	case !q.Majority():
 		return finding{bad, "majority", text,
-			fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
+			fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable) + v.lastResort()}
 	case !v.FromLeader && v.Faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader && slices.ContainsFunc(v.links, Link.Failed):
@@ -306,6 +306,15 @@ func (v view) judgeMajority(failed error) finding {
 	default:
 		return finding{warning, "majority", text + "; no failure is tolerated", v.advise(condition.CauseFewVoters)}
 	}
+}
+
+// lastResort returns the sentence about recovery, with a space before it, if only a learner may be left.
+func (v view) lastResort() string {
+	c := v.condition()
+	if c.Reachable > 0 || c.Via.Role != client.RoleLearner || !c.MayNeedRecovery() {
+		return ""
+	}
+	return " If all are lost for good, stop " + c.Via.Member + ", and run `kv recover` on its data directory."
 }
 
 // adviceOnOtherVoters says what to do about the voters that do not help a majority to commit.
@@ -377,6 +386,8 @@ func (v view) judgeMember(i int) (found []finding) {
 	}
 	switch {
 	case m.Voter:
+	case m.StaysLearner && v.FromLeader && v.isJoining(i):
+		found = append(found, finding{ok, m.Name, "a permanent learner, which is getting its first copy", ""})
 	case m.StaysLearner:
 		found = append(found, finding{ok, m.Name, "a permanent learner, which has no vote", ""})
 	case v.FromLeader: // a member that has restarted learns from a leader which learners are permanent

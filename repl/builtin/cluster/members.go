@@ -17,7 +17,7 @@ var members = &command.Command{
 	More: "APPLIED is the last log entry that a member has applied, BEHIND the number of committed\n" +
 		"entries that it lacks, CONTACT the time since its last contact with the leader. The STATE is\n" +
 		"  ok         the member answers\n" +
-		"  joining    it answers, and gets a vote once it has caught up; any other learner is permanent\n" +
+		"  joining    it answers, and is getting its first copy; then it gets a vote, unless it stays a learner\n" +
 		"  starting   it is loading its data (only on a terminal)\n" +
 		"  stalled    it answers, but has stored none of the entries that it lacks for 2 s\n" +
 		"  late       it answers, but the leader gets no answer in time (only on a terminal)\n" +
@@ -128,6 +128,14 @@ func roleState(r client.Role) print.State {
 	return print.State{Word: string(r)}
 }
 
+// isJoining reports whether a member that answers has yet to get its vote or, as a permanent learner, its first copy.
+// Such a learner knows that it stays one only when it has applied the log up to its own joining.
+func (v view) isJoining(i int) bool {
+	listed, own := v.Members[i], v.Own[i].Value
+	wasJustDemoted := own.Role == client.RoleFollower
+	return !listed.Voter && (!listed.StaysLearner || (!own.Self.StaysLearner && !wasJustDemoted))
+}
+
 // state returns the STATE of a member. Programs may rely on a fixed set of words, so only a person gets the finer ones.
 func (v view) state(i int) print.State {
 	answers, reached := v.Own[i].Err == nil, v.reaches(i)
@@ -136,7 +144,7 @@ func (v view) state(i int) print.State {
 		return print.State{Word: "starting", Mood: print.Warning}
 	case answers && v.Members[i].Stalled && !v.Faults.HoldsAll(): // the state repeats what the list says
 		return print.State{Word: "stalled", Mood: print.Warning}
-	case answers && reached && v.FromLeader && !v.Members[i].Voter && !v.Members[i].StaysLearner:
+	case answers && reached && v.FromLeader && v.isJoining(i):
 		return print.State{Word: "joining", Mood: print.Warning}
 	case answers && (reached || !v.FromLeader):
 		return print.State{Word: "ok", Mood: print.Good}

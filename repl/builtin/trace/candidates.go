@@ -74,6 +74,8 @@ func (x *explanation) sayCandidates(r record, h *history) {
 	areLinked := cluster.LinkedGroup(r.answeringVoters(), needed, r.measures.links.Work) != nil
 	const tooFew = "A candidate needs %d of %d votes but can get only %d, because "
 	switch {
+	case len(r.answeringVoters()) == 0:
+		x.say("Only learners have answered, and a learner never starts an election.")
 	case reached == 0 && len(h.mayRun(r)) > 0:
 		x.say("None of the members that answered is a candidate.")
 	case reached == 0:

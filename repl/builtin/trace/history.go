@@ -169,6 +169,9 @@ func (h *history) add(e client.Event) {
 		} else if now.State != candidate && now.State != leading {
 			h.change(e.Member, e.Time, leaderless, 0)
 		}
+		if e.Peer == "" && slices.Contains(h.witnesses.learners, e.Member) { // a voter would become a candidate now
+			h.dropUnfollowed(e.Time)
+		}
 	case kvv1.Event_KIND_QUORUM_LOST:
 		if now.State == leading {
 			h.change(e.Member, e.Time, cutOff, now.Term)

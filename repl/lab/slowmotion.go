@@ -216,23 +216,40 @@ func (m *Motion) play(ctx context.Context, cluster *playground.Cluster, pace tim
 // the oldest request. So a leader commits a write while the last follower still lacks it. In the order of sending,
 // every follower would have the write before the first response arrives.
 func (m *Motion) Next(cluster *playground.Cluster) (next faultnet.Message, waits bool) {
-	_, slow := m.Pace()
 	links := cluster.Network().Links()
-	var first []faultnet.Message // of each link
+	first := slices.DeleteFunc(m.firstOfLinks(cluster), func(message faultnet.Message) bool {
+		return isCut(links, message.From, message.To)
+	})
+	if len(first) == 0 {
+		return faultnet.Message{}, false
+	}
+	return slices.MinFunc(first, func(a, b faultnet.Message) int { return cmp.Compare(turnOf(a), turnOf(b)) }), true
+}
+
+// FirstOn returns the oldest message from one node to another that waits for a step. If Next has chosen that link, it
+// is the same message.
+func (m *Motion) FirstOn(cluster *playground.Cluster, from, to string) (first faultnet.Message, waits bool) {
+	for _, message := range m.firstOfLinks(cluster) {
+		if message.From == from && message.To == to {
+			return message, true
+		}
+	}
+	return faultnet.Message{}, false
+}
+
+// firstOfLinks returns for each link the oldest message that waits for a step.
+func (m *Motion) firstOfLinks(cluster *playground.Cluster) (first []faultnet.Message) {
+	_, slow := m.Pace()
 	for _, message := range cluster.Network().InFlight() {
 		sharesLink := func(other faultnet.Message) bool { return other.From == message.From && other.To == message.To }
 		switch {
-		case message.State != faultnet.Held || isCut(links, message.From, message.To):
-		case slices.ContainsFunc(first, sharesLink):
+		case message.State != faultnet.Held, slices.ContainsFunc(first, sharesLink):
 		case slow && isRoutine(cluster, message): // it is about to pass
 		default:
 			first = append(first, message)
 		}
 	}
-	if len(first) == 0 {
-		return faultnet.Message{}, false
-	}
-	return slices.MinFunc(first, func(a, b faultnet.Message) int { return cmp.Compare(turnOf(a), turnOf(b)) }), true
+	return first
 }
 
 // turnOf returns a lower number for a message that Next prefers.

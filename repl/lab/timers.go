@@ -73,6 +73,25 @@ func (m *Motion) Campaign(ctx context.Context, cluster *playground.Cluster, name
 	return cluster.Campaign(ctx, name)
 }
 
+// HeardBy returns the leader whose heartbeats reach a voter although messages are held, so that the voter's timer
+// cannot run out. It returns "" if there is none, or if a fault may keep the heartbeats away.
+func (m *Motion) HeardBy(cluster *playground.Cluster, voter string) string {
+	leader, n := cluster.Leader(), cluster.Node(voter)
+	faults := condition.FaultsOf(cluster)
+	if n == nil || !faults.Held || leader == voter || !slices.Contains(n.Voters(), voter) {
+		return ""
+	}
+	_, slow := m.Pace()
+	hinders := func(l faultnet.LinkState) bool {
+		return l.From == leader && l.To == voter && ((l.Held && !slow) || l.Delay > 0 || l.Loss > 0 || l.Rate > 0)
+	}
+	isHindered := faults.SlowDisks[leader] > 0 || slices.ContainsFunc(cluster.Network().Links(), hinders)
+	if isHindered || hasLostLeader(cluster, voter) {
+		return ""
+	}
+	return leader
+}
+
 // candidates returns the voters that have lost the leader, and reach a majority that has lost it, too. The others would
 // ask for votes forever.
 func candidates(cluster *playground.Cluster) []string {

@@ -219,7 +219,8 @@ func noteEndedLies(env *command.Env, before []fault.Fault) {
 // afterHealing returns the answer to a repair, and tells a person which nodes still do not run.
 func afterHealing(ctx context.Context, env *command.Env, healed bool, nodes []string) any {
 	for _, n := range env.Playground.Nodes() {
-		if env.Screen && n.State == playground.Diverged {
+		isWipedVoter := n.State == playground.Wiped && slices.Contains(env.Playground.Voters(), n.Name)
+		if env.Screen && (n.State == playground.Diverged || n.State == playground.Removed || isWipedVoter) {
 			env.Note("%s.", explainState(n))
 		}
 		if env.Screen && slices.Contains(down, n.State) {

@@ -9,8 +9,10 @@ import (
 	"strconv"
 	"time"
 
+	"kv/node/playground"
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
+	"kv/repl/condition"
 	"kv/repl/lab"
 	"kv/repl/print"
 	"kv/repl/waiting"
@@ -132,14 +134,14 @@ var release = &command.Command{
 
 var deliver = &command.Command{
 	Name: "deliver", Args: "[ID|NODE…]", Playground: true, Help: "Deliver held messages; without an ID the oldest.",
-	More:    twoNodes,
-	Example: "deliver -n 4", MoreExamples: []string{"deliver n1 n2"},
+	More:    twoNodes + "\nWith -n, only the oldest of those are delivered. A message to a node that is down is lost.",
+	Example: "deliver -n 4", MoreExamples: []string{"deliver n1 n2", "deliver n1 n2 -n 1"},
 	New: func(f *flag.FlagSet) command.Run {
 		n := uint64(1)
 		command.Value(f, &n, "n", "deliver the `N` oldest, one after the other", command.Uint)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if len(args) > 0 && command.Given(f, "n") {
-				return nil, command.Misuse("name the messages, or give -n, not both")
+				return deliverOldest(ctx, env, args, n)
 			}
 			if len(args) > 0 {
 				return byID(ctx, env, args, env.Playground.Network().Deliver)
@@ -149,6 +151,28 @@ var deliver = &command.Command{
 		}
 	},
 	Words: heldMessages,
+}
+
+// deliverOldest delivers the n oldest messages from one node to another. Those that slow motion is about to deliver by
+// itself do not count.
+func deliverOldest(ctx context.Context, env *command.Env, words []string, n uint64) (any, error) {
+	if _, err := command.Uint[uint64](words[0]); err == nil {
+		return nil, command.Misuse("name the messages, or give -n, not both")
+	}
+	nodes, err := findNodes(ctx, env, words)
+	if err != nil {
+		return nil, err
+	}
+	return collect(env, n, func(uint64) (faultnet.Message, error) {
+		if _, err := heldBetween(env, nodes); err != nil {
+			return faultnet.Message{}, err
+		}
+		first, waits := lab.MotionOf(env).FirstOn(env.Playground, nodes[0], nodes[1])
+		if !waits {
+			return first, errPassed
+		}
+		return env.Playground.Network().Deliver(ctx, first.ID)
+	})
 }
 
 var discard = &command.Command{
@@ -221,11 +245,18 @@ func heldBetween(env *command.Env, nodes []string) ([]uint64, error) {
 	return ids, nil
 }
 
+// gone are the states of a node that gets no message. A paused node reads its messages when it resumes.
+var gone = append([]playground.State{playground.Wiped, playground.Removed, playground.Diverged}, down...)
+
 // collect returns n messages or, beside an error, those before it.
 func collect(env *command.Env, n uint64, next func(i uint64) (faultnet.Message, error)) (any, error) {
 	var all messageList
 	for i := range n {
+		states := condition.FaultsOf(env.Playground).States // a message can make its receiver stop
 		m, err := next(i)
+		if m.State == faultnet.Delivered && slices.Contains(gone, states[m.To]) {
+			m.State = faultnet.Lost
+		}
 		switch {
 		case err == nil:
 			all = append(all, messageOf(env, m))
@@ -266,6 +297,10 @@ var elect = &command.Command{
 		args, err := findNodes(ctx, env, args)
 		if err != nil {
 			return nil, err
+		}
+		if leader := lab.MotionOf(env).HeardBy(env.Playground, command.First(args)); leader != "" {
+			return nil, fmt.Errorf("%s gets the heartbeats of the leader %s, so it starts no election. "+
+				"First block them: `cut %[2]s %[1]s`", args[0], leader)
 		}
 		defer waiting.For(ctx, "until the node asks for votes")()
 		if len(args) == 0 {

@@ -148,7 +148,7 @@ func TestMessages(t *testing.T) {
 		if got := out.String(); !strings.Contains(got, "message 999999 is not in flight") {
 			t.Error(got)
 		}
-		if code, _ := s.Run(t.Context(), "elect n2"); code != print.ExitFailed ||
+		if code, _ := s.Run(t.Context(), "delay n1 n2 1ms; elect n2"); code != print.ExitFailed ||
 			!strings.Contains(out.String(), "n2 is in contact with a leader") {
 			t.Errorf("exit code %d: %s", code, &out)
 		}

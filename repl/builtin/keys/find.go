@@ -56,6 +56,7 @@ type search struct {
 	key, value keyspace.Pattern
 	inValues   bool
 	compact    string // the text of -value without the spaces that a terminal adds to JSON; "" if it has none
+	hasSet     bool   // PATTERN has a bracket, which the person may not have meant as a wildcard
 	limit      int    // 0 for none
 	countsRest bool   // the search goes on after the limit, to say how many keys are left out
 }
@@ -66,6 +67,7 @@ func (s *search) compile(key, value string, regex bool) (err error) {
 		if strings.Contains(value, `": `) {
 			s.compact = strings.ReplaceAll(value, `": `, `":`)
 		}
+		s.hasSet = strings.Contains(strings.ReplaceAll(key, `\[`, ""), "[")
 		s.key, err = argument("PATTERN", key, keyspace.Glob)
 		return err
 	}
@@ -133,6 +135,9 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 		case !env.Screen:
 		case matched == 0:
 			env.Note("Nothing matches; searched %s.", words.Count(searched, "key"))
+			if s.hasSet {
+				env.Note(`[ is a wildcard, as in [a-c]. For the bracket itself, write \[ in single quotes.`)
+			}
 			if s.compact != "" {
 				env.Note("Values are searched as they are stored, not as `get` lays them out. Try -value %s.",
 					command.PasteWord(s.compact))

@@ -68,8 +68,7 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 	case r == nil:
 		return nil, judge.ErrNoLesson
 	}
-	return nil, r.send(ctx, env,
-		judge.Learn{Word: word, Person: env.Interactive(), Temporary: env.Playground.Temporary()})
+	return nil, r.send(ctx, env, judge.Learn{Word: word, Person: env.Interactive()})
 }
 
 // begin starts a lesson on a fresh or a repaired cluster, and plays it up to a step. That counts from 1, and 0 is the

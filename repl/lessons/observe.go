@@ -116,7 +116,7 @@ func situationOf(env *command.Env) judge.Situation {
 	p := env.Playground
 	s := judge.Situation{judge.Leader: p.Leader()}
 	for _, n := range p.Nodes() {
-		s[judge.Property{Kind: "node", Name: n.Name}] = string(n.State)
+		s[judge.Node(n.Name)] = string(n.State)
 	}
 	for _, f := range p.Faults() {
 		s[judge.Fault(f)] = "on"

@@ -60,6 +60,8 @@ type Progress struct {
 	Delivery     string `json:"delivery"`
 	DeliveryFrom string `json:"delivery_from"`
 	DeliveryTo   string `json:"delivery_to"`
+	// DeliversOldest: Delivery takes a number of the oldest messages, and not all messages of a link.
+	DeliversOldest bool `json:"delivers_oldest"`
 }
 
 // Choice is an answer that a person may give to a prediction.
@@ -80,7 +82,7 @@ func ProgressOf(s *command.State) *Progress {
 	p := &Progress{
 		Name: l.Name, Title: l.Title, Number: l.number, Place: l.place(), Challenge: l.Challenge != nil,
 		Step: v.At + 1, Steps: len(l.Steps), Explanation: v.Explanation, Scene: l.Scenes[v.At], Done: v.End,
-		CanBack: v.At > 0 && l.Challenge == nil, Solved: v.Solved, Remark: v.Remark,
+		CanBack: v.At > 0 && l.Challenge == nil, Solved: v.Solved, Remark: cmp.Or(v.Remark, v.WayBack()),
 		Waiting: state.Waiting(time.Now(), isPaused(r.env)),
 	}
 	if next := l.next(); next != nil {
@@ -94,7 +96,7 @@ func ProgressOf(s *command.State) *Progress {
 
 // describeStep adds what there is to do.
 func (p *Progress) describeStep(v judge.Visit) {
-	p.Text, p.Holds, p.OffPath, p.Remark = v.Step.Task, v.Holds(), v.OffPath != "", cmp.Or(v.Remark, v.WayBack())
+	p.Text, p.Holds, p.OffPath = v.Step.Task, v.Holds(), v.OffPath != ""
 	switch {
 	case p.Challenge:
 		p.Explanation = strings.TrimSpace(p.Explanation + "\n\n" + strings.Join(v.Hints(), "\n\n"))
@@ -109,5 +111,7 @@ func (p *Progress) describeStep(v judge.Visit) {
 		if args := delivery.Action.Args; len(args) == 2 {
 			p.DeliveryFrom, p.DeliveryTo = args[0], args[1]
 		}
+		p.DeliversOldest = delivery.Action.Name == "deliver" &&
+			(len(delivery.Action.Args) == 0 || delivery.Action.Flags["n"] != "")
 	}
 }

@@ -291,8 +291,8 @@ func TestInterruptedReplay(t *testing.T) {
 	})
 }
 
-// TestKeptKeys: with -data, a person is asked before a lesson overwrites their keys, and `learn skip` never starts the
-// lesson again.
+// TestKeptKeys: with -data, a person is asked before a lesson overwrites their keys. Playing it again keeps their other
+// keys.
 func TestKeptKeys(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -307,7 +307,7 @@ func TestKeptKeys(t *testing.T) {
 		}
 		asked = s.answers(true)
 		s.types(`learn 1.3; kill n2; learn skip; learn back; expect get mine == 1; expect nodes matches '^n3\srunning'`)
-		s.types(`learn 1.2; kill n3; learn skip; expect nodes matches '^n3\skilled'`)
+		s.types(`learn 1.2; kill n3; learn skip; expect get mine == 1; expect nodes matches '^n3\srunning'`)
 		if len(*asked) != 1 {
 			t.Errorf("asked %q", *asked)
 		}

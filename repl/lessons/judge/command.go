@@ -2,6 +2,7 @@ package judge
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"kv/client"
@@ -14,6 +15,7 @@ var meanings = map[string]struct {
 	keepsLeader     bool // it changes the cluster, but causes no election
 	delivers        bool // the page offers it on a held message or on a timer
 	overwrites      bool // without flags, its result does not depend on the old value of its key
+	stopsLater      bool // its node stops only after the command has ended
 	unremarkable    bool // no reminder of the step follows it
 }{
 	"hold":    {holds: true, keepsLeader: true},
@@ -23,6 +25,7 @@ var meanings = map[string]struct {
 	"deliver": {delivers: true, keepsLeader: true},
 	"elect":   {delivers: true},
 	"put":     {overwrites: true},
+	"remove":  {stopsLater: true},
 	"clear":   {unremarkable: true},
 	"exit":    {unremarkable: true},
 }
@@ -64,9 +67,17 @@ func (c *Command) doesPartOf(in lessonfile.Instruction) bool {
 		!slices.ContainsFunc(c.Args, isOther)
 }
 
-// deliversPartOf reports whether a command has delivered some of the messages of an instruction `deliver -n`.
+// deliversPartOf reports whether a command has delivered some of the messages of an instruction. For `deliver -n 4`
+// that is any delivery, and for `deliver n1 n2` it is `deliver n1 n2 -n 1`.
 func (c *Command) deliversPartOf(in lessonfile.Instruction) bool {
-	return c.Err == nil && c.Name == "deliver" && in.Action.Name == c.Name && in.Action.Flags["n"] != ""
+	isOnLink := c.Flags["n"] != "" && slices.Equal(c.Args, in.Action.Args)
+	return c.Err == nil && c.Name == "deliver" && in.Action.Name == c.Name && (countOf(in.Action) > 0 || isOnLink)
+}
+
+// countOf returns the N of `deliver -n N`, and 0 without that flag.
+func countOf(a lessonfile.Action) int {
+	n, _ := strconv.Atoi(a.Flags["n"])
+	return n
 }
 
 // holdsAfter returns the arguments of the commands whose holds are in effect after a command of the lesson.

@@ -36,9 +36,8 @@ type (
 	HintAsked struct{}
 	// Learn is "skip", "back", "again" or the letter of a choice. The next one must not come before its Release.
 	Learn struct {
-		Word      string
-		Person    bool // a person has typed it
-		Temporary bool // the cluster keeps no data
+		Word   string
+		Person bool // a person has typed it
 	}
 )
 

@@ -2,7 +2,6 @@ package judge
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"kv/repl/lessons/lessonfile"
@@ -40,6 +39,9 @@ func (d *decision) look() {
 // looked notes the result of a look. It is about the current visit, because no visit ends during a look.
 func (d *decision) looked(e Looked) {
 	v := d.current()
+	if v.reached == len(v.goals)-1 && v.lacksCommands() { // the last goal has to hold after those commands
+		e.Met = false
+	}
 	d.looking, d.lookWanted, d.nextLook = false, d.lookWanted || e.Met, d.after(LookEvery)
 	switch {
 	case e.Broken != nil:
@@ -59,7 +61,7 @@ func (d *decision) looked(e Looked) {
 // its commands have run.
 func (d *decision) finishIfDone() bool {
 	v := d.current()
-	if !d.canFinish() || v.reached < len(v.goals) || (len(v.goals) == 0 && len(v.open()) > 0) {
+	if !d.canFinish() || v.reached < len(v.goals) || v.lacksCommands() {
 		return false
 	}
 	d.excuseDetours(v)
@@ -69,24 +71,6 @@ func (d *decision) finishIfDone() bool {
 	}
 	d.finish(lessonfile.NoChoice, true)
 	return true
-}
-
-// excuseDetours is for a step whose goals hold. If some of its commands have not run, the person has found another way:
-// their last detour, and those with the names of the missing commands. A command that is still running is not
-// missing, since a look can see its effect before it ends.
-func (d *decision) excuseDetours(v *Visit) {
-	d.path.spare = nil
-	for _, i := range v.open() {
-		if v.running == nil || !v.running.IsAbout(v.Step.Script[i]) {
-			d.path.spare = append(d.path.spare, v.Step.Script[i])
-		}
-	}
-	for i, c := range v.detours {
-		replaces := func(in lessonfile.Instruction) bool { return in.Action.Name == c.Name || i == len(v.detours)-1 }
-		if slices.ContainsFunc(d.path.spare, replaces) {
-			d.path.excuse(c)
-		}
-	}
 }
 
 // finish ends the current step. choice is the answer to a prediction.
@@ -113,6 +97,9 @@ func (d *decision) advance(c Conclusion) {
 	d.visits, d.lookWanted = with(d.visits, v), true
 	d.survey()
 	d.emit(Show{Visit: d.Current(), Conclusion: &c})
+	if last.running == nil && !last.lost { // the conclusion describes the cluster as it would be on the path
+		d.tellOnPath(d.current(), "")
+	}
 	var kept []report
 	for _, command := range last.ahead {
 		kept = append(kept, report{Command: command, visit: v.Number})

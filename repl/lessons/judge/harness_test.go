@@ -24,10 +24,14 @@ func parse(text string) (*command.Parsed, error) {
 		c.Args = "KEY"
 	case "kill", "start":
 		c.Args, c.Playground = "NODE…", true
-	case "hold", "release", "deliver":
+	case "hold", "release", "deliver", "load":
 		c.Playground = true
 	}
-	return &command.Parsed{Name: c.Name, Args: words[1:], Command: c}, nil
+	parsed := &command.Parsed{Name: c.Name, Args: words[1:], Command: c}
+	if i := slices.Index(words, "-n"); i > 0 {
+		parsed.Args, parsed.Flags = words[1:i], map[string]string{"n": words[i+1]}
+	}
+	return parsed, nil
 }
 
 // world stands for the loop, the clock and the cluster.
@@ -49,6 +53,9 @@ func newWorld(t *testing.T, text string, person bool) *world {
 		t.Fatal(err)
 	}
 	w := &world{t: t, now: time.Unix(1, 0), cluster: Situation{Leader: "n1"}}
+	for _, name := range []string{"n1", "n2", "n3"} {
+		w.cluster[Node(name)] = ""
+	}
 	w.state = New(l.Bind(parse, nil), 0, person, w.now)
 	return w
 }
@@ -134,7 +141,8 @@ func endsFromVisit(visit int, text string) happening {
 		c.Action, _ = lessonfile.ParseAction(parse, text)
 		for _, node := range c.Args {
 			if c.Name == "kill" || c.Name == "start" {
-				w.cluster[Property{Kind: "node", Name: node}] = map[string]string{"kill": "killed"}[c.Name]
+				node = strings.Replace(node, "leader", c.Before[Leader], 1)
+				w.cluster[Node(node)] = map[string]string{"kill": "killed"}[c.Name]
 			}
 		}
 		if c.Name == "put" {
@@ -154,7 +162,7 @@ func failsFromVisit(visit int, text string) happening {
 }
 
 func learn(word string) happening {
-	return func(w *world) { w.send("learn "+word, Learn{Word: word, Person: w.state.person, Temporary: true}) }
+	return func(w *world) { w.send("learn "+word, Learn{Word: word, Person: w.state.person}) }
 }
 
 // waits lets time pass. Like the loop, it sends an event for each Wake that ends.

@@ -19,6 +19,8 @@ const (
 	deliverN = "hold\n## Deliver.\ndeliver -n 2\nexpect get a == 1\n"
 	holdKill = "## Hold.\nhold n2 n3\nkill n1\nexpect get a == 1\n"
 	inOrder  = "## Kill.\nkill n2\nkill n1\nexpect get a == 1 # until a is 1\n"
+	putGet   = "## Write and read.\nput a 1\nget a\nexpect get a == 1\n"
+	load     = "## Load.\nload -n 1\nexpect get a == 1\n"
 	question = "## Which?\n## [ ] This.\n## [x] That.\n# So it is.\n"
 	puzzle   = "## Win.\n#: goal get a == 1\n#: then get a == 2\n#: never get b == 1 # No b.\n#: hint One.\nput a 2\n"
 )
@@ -57,9 +59,28 @@ var rules = []struct {
 		{types("kill n2"), "show 2 | release kill n2"},
 	}},
 	{rule: "the messages of `deliver -n` may be delivered one by one", lesson: deliverN + log, exchanges: []exchange{
-		{types("deliver 1"), "look get a == 1"},
-		{met, "show 2 | release deliver 1"},
+		{types("deliver"), "release deliver"},
+		{tick, "look get a == 1"},
+		{met, ""},
+		{types("deliver 7"), "look get a == 1"},
+		{met, "show 2 | release deliver 7"},
 		{remark, "page"},
+	}},
+	{rule: "skip delivers only the rest of them", lesson: deliverN + log, exchanges: []exchange{
+		{types("deliver"), "release deliver"},
+		{learn("skip"), "perform deliver -n 1 strictly"},
+	}},
+	{rule: "one message too many leaves the path", lesson: deliverN + log, exchanges: []exchange{
+		{types("deliver"), "release deliver"},
+		{types("deliver -n 2"), "look get a == 1"},
+		{offPath, "page `deliver -n 2`"},
+	}},
+	{rule: "the messages of a link may be delivered one by one", lesson: deliver + log, exchanges: []exchange{
+		{types("deliver n1 n2 -n 1"), "look get a == 1"},
+		{unmet, ""},
+		{types("deliver n1 n2"), "look get a == 1"},
+		{met, "show 2 | release deliver n1 n2 -n 1 | release deliver n1 n2"},
+		{offPath, "page"},
 	}},
 	{rule: "a script gets no remarks, and ends no step", lesson: status + log, inScript: true, exchanges: []exchange{
 		{types("members"), "release members"},
@@ -93,6 +114,34 @@ var rules = []struct {
 		{met, "look get b == 2"},
 		{types("put c 3"), ""},
 		{met, "look get a == 1"},
+	}},
+	{rule: "goals do not replace a command that only looks", lesson: putGet + log, exchanges: []exchange{
+		{types("put a 1"), "release put a 1"},
+		{tick, "look get a == 1"},
+		{met, ""},
+		{types("get a"), "look get a == 1"},
+		{met, "show 2 | release get a"},
+	}},
+	{rule: "they do not replace the rest of a step that was begun", lesson: inOrder + log, exchanges: []exchange{
+		{types("kill n2"), "release kill n2"},
+		{tick, "look get a == 1"},
+		{met, ""},
+		{waits(StepWait), "say This step waits for `kill n1`. | look get a == 1"},
+	}},
+	{rule: "they do not excuse another node", lesson: kill + log, exchanges: []exchange{
+		{types("kill n1 n2"), lookAtLeader},
+		{met, ""},
+		{offPath, "page `kill n1 n2`"},
+	}},
+	{rule: "they do not excuse a missing flag", lesson: load + log, exchanges: []exchange{
+		{types("load"), "look get a == 1"},
+		{met, ""},
+		{waits(StepWait), "say `load` has not done it.… | look get a == 1 | release load"},
+	}},
+	{rule: "a step that ends off the path says so", lesson: kill + log, exchanges: []exchange{
+		{types("kill n3"), lookAtLeader},
+		{types("kill n1"), ""},
+		{met, "show 2 | say `kill n3` has taken the cluster off the path… | release kill n3 | release kill n1"},
 	}},
 	{rule: "a person learns once what kv waits for", lesson: kill + log, exchanges: []exchange{
 		{types("kill n1"), lookAtLeader},
@@ -184,7 +233,8 @@ var rules = []struct {
 		{waits(StepWait), "say `deliver n1 n3` has taken… | release deliver n1 n3"},
 		{begins("deliver n1 n2"), "release deliver n1 n2"},
 		{met, ""},
-		{types("deliver n1 n2"), ""},
+		{types("deliver n1 n2"), "look get a == 1"},
+		{met, ""},
 		{offPath, "page `deliver n1 n3`"},
 	}},
 	{rule: "it is excused if that command then fails", lesson: kill + log, exchanges: []exchange{

@@ -6,6 +6,7 @@ import (
 
 	"kv/client"
 	"kv/proto/fault"
+	"kv/repl/command"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 )
@@ -25,6 +26,11 @@ var (
 	// messages is the messages that a lesson holds. Nothing brings them back.
 	messages = Property{Kind: "messages"}
 )
+
+const nodeKind = "node"
+
+// Node returns the property whose value is the state of a node.
+func Node(name string) Property { return Property{Kind: nodeKind, Name: name} }
 
 // Fault returns the property that has a value while a fault is in effect.
 func Fault(f fault.Fault) Property { return Property{Kind: "fault", Name: f.String()} }
@@ -89,6 +95,9 @@ func (p *path) stray(c *Command, held bool) {
 		return
 	}
 	changed := c.changed()
+	if meanings[c.Name].stopsLater && c.Err == nil {
+		changed = append(changed, Node(command.First(c.Args)))
+	}
 	for _, property := range changed {
 		p.remember(property, c.Before[property], c)
 	}

@@ -26,6 +26,9 @@ func (v Visit) WayBack() string {
 	if v.OffPath == "" {
 		return ""
 	}
+	if v.End {
+		return v.OffPath + leftPath + " `learn back` returns to its last step."
+	}
 	return v.OffPath + leftPath + " `learn again` returns to the start of this step."
 }
 

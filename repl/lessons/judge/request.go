@@ -113,8 +113,8 @@ func (d *decision) answer(v *Visit, choice int) error {
 	return nil
 }
 
-// skip does the step for the person. For a person on a temporary cluster, it first returns to the path if they have
-// left it. Since not every detour can be seen, it also returns if the step then fails.
+// skip does the step for the person. It first returns to the path if they have left it. Since not every detour can be
+// seen, it also returns if the step then fails. In a script, it only plays the step.
 func (d *decision) skip(v *Visit) error {
 	d.survey()
 	switch {
@@ -126,7 +126,7 @@ func (d *decision) skip(v *Visit) error {
 		return command.NotFound("this challenge comes without a solution; `learn stop` ends it")
 	case v.challenge != nil: // its solution may not work after what the person has tried
 		d.returnTo(0, "")
-	case !d.request.Person || !d.request.Temporary:
+	case !d.request.Person:
 		d.play(false)
 	case v.OffPath != "":
 		d.returnTo(v.At, v.OffPath+leftPath)

@@ -63,12 +63,12 @@ func (d *decision) judge(v *Visit, r *report) {
 	case v.challenge != nil: // any command may be a part of a solution, and the next one may end what it has done
 		d.waitForLook(v, r, StepWait)
 		d.postpone(v, DoubtAfter, NotReached)
-	case own >= 0 && !r.wrongAnswer:
+	case own >= 0 && !r.wrongAnswer && v.delivered == 0:
 		d.takeOwn(v, r, own)
 	case len(open) > 0 && r.doesPartOf(v.Step.Script[open[0]]):
 		d.takePart(v, r, open[0])
-	case len(open) > 0 && len(v.goals) > 0 && r.deliversPartOf(v.Step.Script[open[0]]):
-		d.waitForLook(v, r, LookEvery)
+	case len(open) > 0 && r.deliversPartOf(v.Step.Script[open[0]]):
+		d.takeDelivery(v, r, open[0])
 	case len(open) == 0 && d.isOfNextStep(v, r.Command):
 		d.takeAhead(v, r)
 	case v.Step.Prediction != nil:
@@ -93,7 +93,7 @@ func (d *decision) takeOwn(v *Visit, r *report, i int) {
 		v.disordered = true
 	}
 	if i == open[0] {
-		v.handled = nil
+		v.handled, v.delivered = nil, 0
 	}
 	if v.overtakesHold(r.Command, i) {
 		d.path.remember(messages, gone, r.Command)
@@ -124,6 +124,28 @@ func (d *decision) takePart(v *Visit, r *report, i int) {
 		return
 	}
 	d.remind(v, r.Command, v.reminder())
+}
+
+// takeDelivery notes that a command delivers some of the messages of the i-th instruction, the first open one.
+func (d *decision) takeDelivery(v *Visit, r *report, i int) {
+	wanted := countOf(v.Step.Script[i].Action)
+	if wanted == 0 { // only the goals tell whether that was the last message on the link
+		v.detours = with(v.detours, r.Command)
+		d.waitForLook(v, r, LookEvery)
+		return
+	}
+	count := max(countOf(r.Action), len(r.Args)-len(r.nodesAmong(r.Args)), 1) // the other arguments are IDs
+	v.delivered += count
+	v.disordered = v.disordered || !slices.Equal(r.Args, v.Step.Script[i].Action.Args)
+	switch {
+	case v.delivered == wanted:
+		d.takeOwn(v, r, i)
+	case v.delivered > wanted:
+		v.delivered -= count
+		d.takeDetour(v, r, v.reminder())
+	default:
+		d.remind(v, r.Command, v.reminder())
+	}
 }
 
 // isOfNextStep reports whether a command is one of the next step that has commands.

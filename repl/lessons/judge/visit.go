@@ -32,6 +32,7 @@ type Visit struct {
 	lastRan    time.Time  // when the last of them ended
 	running    *Command   // it has begun to change the cluster, and no command has been judged since
 	handled    []string   // the nodes for which the first open command has run, as after `start n1` for `start n1 n3`
+	delivered  int        // how many messages of the first open command, a `deliver -n`, have been delivered
 	detours    []*Command // the commands that the step has not asked for, and that change the cluster
 	ahead      []*Command // commands of the next step that were typed before this one was over
 	disordered bool       // commands have run in another order than the lesson's; harmless if the goals hold
@@ -118,11 +119,14 @@ func (v Visit) firstOpen(property func(lessonfile.Instruction) bool) int {
 // rest returns what is left to do of the i-th instruction.
 func (v Visit) rest(i int) lessonfile.Instruction {
 	in := v.Step.Script[i]
-	if len(v.handled) == 0 || slices.Index(v.open(), i) != 0 {
+	if (len(v.handled) == 0 && v.delivered == 0) || slices.Index(v.open(), i) != 0 {
 		return in
 	}
 	in.Action.Args = without(in.Action.Args, func(node string) bool { return slices.Contains(v.handled, node) })
-	in.Command = in.Action.Name + " " + strings.Join(in.Action.Args, " ")
+	in.Command = strings.Join(with([]string{in.Action.Name}, in.Action.Args...), " ")
+	if v.delivered > 0 {
+		in.Command += fmt.Sprint(" -n ", countOf(in.Action)-v.delivered)
+	}
 	if in.Action.Flags["y"] != "" {
 		in.Command += " -y"
 	}

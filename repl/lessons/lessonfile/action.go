@@ -103,6 +103,16 @@ func (a Action) Fulfils(wanted Action) bool {
 	return len(a.Args) >= len(wanted.Args) && slices.Equal(a.Args[:len(wanted.Args)], wanted.Args)
 }
 
+// HasFlagsOf reports whether a command has all flags of another one that matter, with any values.
+func (a Action) HasFlagsOf(wanted Action) bool {
+	for name := range wanted.meaningfulFlags() {
+		if _, has := a.Flags[name]; !has {
+			return false
+		}
+	}
+	return true
+}
+
 // meaningfulFlags returns the flags except those that only choose a format, or answer a question.
 func (a Action) meaningfulFlags() map[string]string {
 	flags := maps.Clone(a.Flags)

@@ -26,8 +26,14 @@ func inState(node, state string) string { return fmt.Sprintf(`nodes matches '%s\
 
 const allWell = `health contains "3 of 3 voters are reachable"`
 
+const learnerIsWell = `members matches 'n4\s+learner\s+ok'`
+
 // ofRunning returns the buttons of a running node. The arguments are those that depend on its situation.
-func ofRunning(node string, third, fourth, last click) []click {
+func ofRunning(node string, third, fourth, removal click) []click {
+	demotion := click{label: "Take its vote"}
+	if removal.effect != "" { // both need the same majority
+		demotion.effect, demotion.asks = `members matches '`+node+`\s+learner'`, "Make "+node+" a learner"
+	}
 	return []click{
 		{label: "Kill", effect: inState(node, "killed")},
 		{label: "Stop", effect: inState(node, "stopped")},
@@ -35,7 +41,7 @@ func ofRunning(node string, third, fourth, last click) []click {
 		third, fourth,
 		{label: "Details", effect: inState(node, "running"), output: `member +` + node},
 		{label: "Log", effect: inState(node, "running"), output: `INDEX +TERM`},
-		last,
+		demotion, removal,
 	}
 }
 
@@ -52,9 +58,11 @@ var (
 	repairs      = click{label: "Repair", effect: allWell}
 	repairsFirst = click{label: "Repair and start", effect: allWell}
 	replaces     = click{label: "Replace it", effect: allWell, asks: "add it as a new node"}
-	addsAgain    = click{label: "Add it again", effect: allWell, asks: "Delete the data of n3"}
+	addsAgain    = click{label: "Add it as a voter", effect: allWell, asks: "Delete the data of n3.* with a vote"}
+	addsLearner  = click{label: "Add it as a learner", effect: `members matches 'n3\s+learner'`, asks: "without a vote"}
 	removesN3    = removes("n3")
 	cannotRemove = click{label: "Remove"}
+	removesN4    = click{label: "Remove", effect: allWell, asks: "Remove n4", output: "no longer a member"}
 )
 
 // nodeStates has the states of a node, each with all buttons that the node offers in it.
@@ -80,12 +88,14 @@ var nodeStates = []struct {
 	{"wiped", "kill n3; wipe n3 -y", "n3", "wiped", "n2 follows", []click{replaces, removesN3}},
 	{"wiped with faults", "kill n3; wipe n3 -y; fail-disk n3; isolate n3", "n3", "wiped", "n2 follows",
 		[]click{replaces, removesN3}},
-	{"removed", "remove n3 -y", "n3", "removed", "n2 follows", []click{addsAgain}},
-	{"removed while it was down", "kill n3; remove n3 -y", "n3", "no member", "n2 follows", []click{addsAgain}},
+	{"removed", "remove n3 -y", "n3", "removed", "n2 follows", []click{addsAgain, addsLearner}},
+	{"removed while it was down", "kill n3; remove n3 -y", "n3", "no member", "n2 follows",
+		[]click{addsAgain, addsLearner}},
 	{"removed with faults", "remove n3 -y; expect " + inState("n3", "removed") + " within 30s; " +
-		"fail-disk n3; partition n1 n2 | n3", "n3", "removed", "n2 follows", []click{addsAgain}},
+		"fail-disk n3; partition n1 n2 | n3", "n3", "removed", "n2 follows", []click{addsAgain, addsLearner}},
 	{"removed without a leader", "remove n3 -y; expect " + inState("n3", "removed") + " within 30s; kill n1 -y",
-		"n3", "removed", "No majority", []click{{label: "Add it again"}}},
+		"n3", "removed", "No majority",
+		[]click{{label: "Add it as a voter"}, {label: "Add it as a learner"}}},
 	{"diverged", "kill n3; lie n2 disk; put a 1; put a 2; stop n1 -y; kill n2; start n2 n3; " +
 		"expect put a 3 succeeds within 30s; start n1", "n1", "diverged", "leads", []click{replaces, removes("n1")}},
 	{"lost majority", "kill n2 n3 -y", "n3", "killed", "No majority",
@@ -96,6 +106,12 @@ var nodeStates = []struct {
 		ofRunning("n3", isolates("n3"), click{label: "Make it lead"}, cannotRemove)},
 	{"wiped majority", "kill n2 n3 -y; wipe n2 -y; wipe n3 -y; expect leader fails within 30s", "n3", "wiped",
 		"n2 and n3 will never vote again", []click{{label: "Replace it"}, cannotRemove}},
+	{"killed learner", "add n4 -learner; kill n4", "n4", "killed, learner", "n1 leads",
+		[]click{{label: "Start", effect: learnerIsWell}, removesN4}},
+	{"paused learner", "add n4 -learner; pause n4", "n4", "paused, learner", "n1 leads",
+		[]click{{label: "Resume", effect: learnerIsWell}, {label: "Kill", effect: inState("n4", "killed")}, removesN4}},
+	{"wiped learner without a majority", "add n4 -learner; kill n2 n3 n4 -y; wipe n4 -y", "n4", "wiped, learner",
+		"No majority", []click{{label: "Replace it"}, cannotRemove}},
 	{"partition", "partition n1 n2 | n3", "n3", "cut off", "n2 follows",
 		ofRunning("n3", repairs, click{label: "Make it lead"}, removesN3)},
 	{"leader in slow motion", "hold -pace 1.5s", "n1", "leader", "n1 leads|Every node has applied",
@@ -219,14 +235,14 @@ func (w window) cancelsHalfway(t *testing.T, node string, c click) {
 
 const lastTool = `document.querySelector("#tools button:last-child")`
 
-// TestPageAsksBeforeItWipes: after a no, "Add it again" runs nothing.
+// TestPageAsksBeforeItWipes: after a no, "Add it as a voter" runs nothing.
 func TestPageAsksBeforeItWipes(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
 	w := openThree(t)
 	w.succeeds(t, "remove n3 -y")
-	w.offers("n3", "removed", []click{addsAgain})
-	w.Click(button("#details", "Add it again"))
+	w.offers("n3", "removed", []click{addsAgain, addsLearner})
+	w.Click(button("#details", addsAgain.label))
 	w.shows("#question[open]", "Delete the data of n3")
 	w.saveScreenshot(t, "question")
 	w.Click(`document.querySelector("#question[open] button[value=no]")`)
@@ -274,11 +290,27 @@ func TestTabReplacesNodes(t *testing.T) {
 	}
 	w := openTab(t, "file://"+file)
 	w.succeeds(t, "remove n3 -y")
-	w.offers("n3", "removed", []click{addsAgain})
+	w.offers("n3", "removed", []click{addsAgain, addsLearner})
 	w.choose(addsAgain)
 	w.succeeds(t, "expect "+allWell+" within 30s; kill n3; wipe n3 -y")
 	w.offers("n3", "wiped", []click{replaces, removesN3})
 	w.choose(replaces)
 	w.succeeds(t, "expect "+allWell+" within 30s")
 	w.saveScreenshot(t, "replaced-in-tab")
+}
+
+// TestPageDropsStaleYes: a yes runs nothing if another tab has replaced the node meanwhile.
+func TestPageDropsStaleYes(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.succeeds(t, "kill n3; wipe n3 -y")
+	w.offers("n3", "wiped", []click{replaces, removesN3})
+	w.Click(button("#details", replaces.label))
+	w.shows("#question[open]", replaces.asks)
+	w.succeeds(t, "remove n3 -y; add n3")
+	w.says("n2 and n3 follow")
+	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
+	w.shows("#candidates", "Nothing was run")
+	w.succeeds(t, "expect "+allWell)
 }

@@ -319,6 +319,9 @@ func (c *collector) describeMember(m client.MemberStatus, node playground.NodeIn
 	if h := log.GetHeader(); h != nil {
 		d.Role, d.Term, d.Revision = client.RoleOf(log.GetRole()), h.GetTerm(), h.GetRevision()
 	}
+	if !m.Voter && (state != playground.Running || s.silent) { // its last answer may be older than its demotion
+		d.Role = client.RoleLearner
+	}
 	switch {
 	case state == playground.Wiped:
 		d.Term, d.logState, s.log, s.shared, s.ended = 0, logOf(nil), nil, logState{}, true

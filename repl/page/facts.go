@@ -55,8 +55,12 @@ func raftStateOf(r *client.RaftState) *raftState {
 func factsOfMember(s client.Status) []fact {
 	votesName, votes := condition.Votes(s.Raft)
 	next, match := condition.Indexes(s.Raft)
+	votedFor := condition.VotedFor(s.Raft)
+	if s.Role == client.RoleLearner { // it may have voted before its demotion
+		votedFor = ""
+	}
 	return known([]fact{
-		{"currentTerm", fmt.Sprint(s.Term)}, {"votedFor", condition.VotedFor(s.Raft)}, {votesName, votes},
+		{"currentTerm", fmt.Sprint(s.Term)}, {"votedFor", votedFor}, {votesName, votes},
 		{"commitIndex", fmt.Sprint(s.CommitIndex)}, {"lastApplied", fmt.Sprint(s.AppliedIndex)},
 		{"nextIndex", next}, {"matchIndex", match},
 	})

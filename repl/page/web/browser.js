@@ -24,6 +24,8 @@ const firstRows = 100, firstVersions = 10
 const mostRows = 4999 // the server allows one more
 const mostText = 100_000 // characters of a value
 
+const aboutSets = '[ is a wildcard, as in [a-c]. For the bracket itself, write \\[. '
+
 const leastPause = 300 // ms between two reads of a list
 const pauseFactor = 5 // after a slow read, the cluster gets so many times as long for its users
 
@@ -145,6 +147,7 @@ class Answer {
     const more = limit < mostRows ? button('Show more', readMore) : 'Search for the others.'
     return [
       this.lines.length === 0 && (query.command === 'find' ? 'Nothing matches. ' : 'No keys. '),
+      query.command === 'find' && !query.regex && /(?<!\\)\[/.test(query.word) && aboutSets,
       this.lines.length > limit && [`The first ${grouped(limit)}. `, more, ' '],
       source.isCostly && this.state !== source.state ? ['The keys may have changed. ', again] : source.doubt,
     ]

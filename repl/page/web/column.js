@@ -167,7 +167,10 @@ const overview = (frame, latest, said) =>
       'div',
       { key: 'offers', class: 'offers' },
       button(ofLoad(frame, loadRate), { key: 'load' }),
-      frame.playground && !frame.lesson && button({ ...ofNewNode(latest), isQuiet: true }, { key: 'add' }),
+      frame.playground && !frame.lesson && [
+        button({ ...ofNewNode(latest), isQuiet: true }, { key: 'add' }),
+        button({ ...ofNewNode(latest, true), isQuiet: true }, { key: 'add learner' }),
+      ],
     ),
     hasMeters(frame) && metersOf(frame), // below the button, which keeps its place when they appear
     h('h3', { 'aria-level': 2 }, 'What happened'),

@@ -55,9 +55,14 @@ const canChangeMembers = frame =>
 
 /**
  * Returns the offer that makes a new member of a node that cannot return with its data.
- * @type {(frame: Frame, words: string, member: Member) => Offer}
+ * @param {Frame} frame
+ * @param {string} words
+ * @param {Member} member
+ * @param {boolean} [learner] The new member stays a learner.
+ * @returns {Offer}
  */
-function ofRenewal(frame, words, { name, state, outside, fault, learner }) {
+function ofRenewal(frame, words, member, learner = member.learner) {
+  const { name, state, outside, fault } = member
   const isMember = !outside && state !== 'removed'
   const steps = [
     (fault || hasBrokenLink(frame, name)) && `heal ${name}`,
@@ -66,50 +71,85 @@ function ofRenewal(frame, words, { name, state, outside, fault, learner }) {
     `add ${name}${learner ? ' -learner' : ''}`,
   ]
   const first = state === 'wiped' ? `Remove ${name} from the cluster` : `Delete the data of ${name}`
-  const question = `${first}, and add it as a new node?`
+  const question = `${first}, and add it as a new node ${learner ? 'without' : 'with'} a vote?`
   return onlyIf(canChangeMembers(frame), { words, command: steps.filter(Boolean).join('; '), question })
 }
 
 /**
- * Returns the offer of `remove`, which asks by itself. It refuses unless the others are a majority, and it needs
- * messages even for its question.
- * @type {(frame: Frame, member: Member) => Offer}
+ * Returns the offer of `remove` or `demote`, which asks by itself. It refuses unless the others are a majority, and it
+ * needs messages even for its question.
+ * @type {(frame: Frame, member: Member, words: string, command: string) => Offer}
  */
-function ofRemoval(frame, member) {
+function ofLossOfVote(frame, member, words, command) {
   const others = frame.members.filter(m => m !== member && m.voter)
   const hasMajority = 2 * others.filter(m => m.reachable).length > others.length
-  return onlyIf(canChangeMembers(frame) && hasMajority && !holds(frame), offer('Remove', `remove ${member.name}`))
+  return onlyIf(canChangeMembers(frame) && hasMajority && !holds(frame), offer(words, `${command} ${member.name}`))
 }
 
 /**
  * Returns the offer of a new node with the first free name. A node that was wiped and removed has left the picture, so
  * this also brings such a node back.
  * @param {Frame} frame
+ * @param {boolean} [learner] The node stays a learner.
  */
-export function ofNewNode(frame) {
+export function ofNewNode(frame, learner = false) {
   const name = allNodes.find(name => !memberOf(frame, name))
-  return onlyIf(Boolean(name) && canChangeMembers(frame), offer('Add a node', `add ${name ?? ''}`.trim()))
+  const command = ['add', name, learner && '-learner'].filter(Boolean).join(' ')
+  return onlyIf(Boolean(name) && canChangeMembers(frame), offer(learner ? 'Add a learner' : 'Add a node', command))
 }
 
 /**
- * Returns the next step from any trouble to a cluster with all of its nodes.
+ * A node that was removed while it was down does not know that yet.
+ * @param {Member} member
+ */
+const isRemoved = ({ state, outside }) =>
+  state === 'removed' || (outside && ['killed', 'stopped', 'failed', 'diverged'].includes(state))
+
+/**
+ * Returns the next step that brings some of the members back, if one of them is in trouble.
+ * @param {Frame} frame
+ * @param {Member[]} members
+ * @returns {Offer | undefined}
+ */
+function ofCure(frame, members) {
+  const isTheirs = (/** @type {Link} */ l) => [l.from, l.to].every(name => members.some(m => m.name === name))
+  const failed = members.filter(m => m.state === 'failed' && canStart(m))
+  const isBroken =
+    frame.links.filter(isTheirs).some(isFault) || members.some(m => m.state === 'paused') || failed.some(needsRepair)
+  if (isBroken) return offer('Repair', failed.length ? `heal; start ${failed.map(m => m.name).join(' ')}` : 'heal')
+  const down = members.find(m => m.voter && canStart(m)) ?? members.find(canStart)
+  if (down) return offer(`Start ${down.name}`, startOf(down))
+  if (members.some(m => m.fault)) return offer('Repair', 'heal')
+  const lost = members.find(m => isBeyondRepair(m) && !m.outside)
+  return lost && ofRenewal(frame, `Replace ${lost.name}`, lost)
+}
+
+/**
+ * Returns the offer that brings back a node that is no member any more. A removed node gets a vote only if the cluster
+ * has fewer voters than at its start.
+ * @param {Frame} frame
+ * @returns {Offer | undefined}
+ */
+function ofReturn(frame) {
+  const lacksVoters = frame.quorum.voters < frame.first_nodes.length
+  const removed = frame.members.find(isRemoved)
+  const missing = lacksVoters && frame.first_nodes.find(name => !memberOf(frame, name))
+  if (missing) return onlyIf(canChangeMembers(frame), offer(`Add ${missing}`, `add ${missing}`))
+  return removed && ofRenewal(frame, `Add ${removed.name} as a ${lacksVoters ? 'voter' : 'learner'}`, removed, !lacksVoters)
+}
+
+/**
+ * Returns the next step from any trouble to a cluster with all of its nodes. Learners come after voters, because they
+ * add nothing to a majority.
  * @param {Frame} frame
  * @returns {Offer}
  */
 function ofRepair(frame) {
-  const { members } = frame
   if (lostMajority(frame).length > 0) return offer('What now?', 'health')
-  const failed = members.filter(m => m.state === 'failed' && canStart(m))
-  const isBroken = frame.links.some(isFault) || members.some(m => m.state === 'paused') || failed.some(needsRepair)
-  if (isBroken) return offer('Repair', failed.length ? `heal; start ${failed.map(m => m.name).join(' ')}` : 'heal')
-  const down = members.find(canStart)
-  if (down) return offer(`Start ${down.name}`, startOf(down))
-  if (members.some(m => m.fault)) return offer('Repair', 'heal')
-  const lost = members.find(m => isBeyondRepair(m) && !m.outside)
-  if (lost) return ofRenewal(frame, `Replace ${lost.name}`, lost)
-  const missing = members.length < frame.first_nodes.length && frame.first_nodes.find(name => !memberOf(frame, name))
-  if (missing) return onlyIf(canChangeMembers(frame), offer(`Add ${missing}`, `add ${missing}`))
-  return offer('Repair', 'heal')
+  const mayVote = frame.members.filter(m => !m.learner && !isRemoved(m))
+  const repair = offer('Repair', 'heal')
+  const cure = ofCure(frame, mayVote) ?? ofCure(frame, frame.members)
+  return cure ?? (frame.links.some(isFault) ? repair : (ofReturn(frame) ?? repair))
 }
 
 /** @param {Frame} frame */
@@ -205,7 +245,8 @@ export function ofMember(frame, member) {
   const transfer = ofTransfer(frame, member)
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details
   const isBroken = hasBrokenLink(frame, name)
-  const removal = member.outside ? [] : [ofRemoval(frame, member)]
+  const removal = member.outside ? [] : [ofLossOfVote(frame, member, 'Remove', 'remove')]
+  const demotion = member.voter ? [ofLossOfVote(frame, member, 'Take its vote', 'demote')] : []
   switch (member.state) {
     case 'running':
       return [
@@ -215,6 +256,7 @@ export function ofMember(frame, member) {
         isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
         holds(frame) && !leads && !member.learner && !getsHeartbeats(frame, name) ? on('Run for leader', 'elect') : transfer,
         ...details,
+        ...demotion,
         ...removal,
       ]
     case 'starting':
@@ -225,7 +267,8 @@ export function ofMember(frame, member) {
     case 'paused':
       return [on('Resume', 'resume'), on('Kill', 'kill'), ...removal]
     default:
-      if (member.outside || member.state === 'removed') return [ofRenewal(frame, 'Add it again', member)]
+      if (isRemoved(member))
+        return [ofRenewal(frame, 'Add it as a voter', member, false), ofRenewal(frame, 'Add it as a learner', member, true)]
       if (isBeyondRepair(member)) return [ofRenewal(frame, 'Replace it', member), ...removal]
       return [offer(needsRepair(member) ? 'Repair and start' : 'Start', startOf(member)), ...removal]
   }

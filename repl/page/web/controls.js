@@ -1,6 +1,6 @@
 // Decides which controls the page has, which of them are enabled, and what they run. It uses no DOM, so Node.js can
 // test it. commands.js has the commands for the nodes and the links.
-import { holds, isRunning } from './frame.js'
+import { holds, isRunning, linkOf } from './frame.js'
 import { lastStage, writeOf } from './write.js'
 
 /** @import { Frame } from './frame.js' */
@@ -32,36 +32,51 @@ const isPlaying = frame => Boolean(frame.slow_motion?.pace_ms)
 export const isGuided = frame => Boolean(frame.lesson?.holds) && holds(frame) && !isPlaying(frame)
 
 /**
- * Returns the message that `deliver FROM TO` delivers. '' stands for any node.
- * @param {Frame} frame
- * @param {string} from
- * @param {string} to
+ * @typedef {object} Step
+ * @property {string} command '' if there is no step to take.
+ * @property {Message} [message]
+ * @property {boolean} [withHeartbeat] A heartbeat that waits on the same link passes, too.
  */
-const firstOn = ({ held }, from, to) =>
-  held.find(m => (!from || m.from === from) && (!to || m.to === to) && m.kind !== 'heartbeat')
+
+/**
+ * Returns the step that delivers the oldest message of a link, and no other. Names are easier to read than an ID, and
+ * they stay true when a link plays the commands again.
+ * @param {Message} message
+ * @returns {Step}
+ */
+const stepOnLink = message => ({ command: `deliver ${message.from} ${message.to} -n 1`, message })
+
+/**
+ * Returns the step that a lesson asks for. If the lesson's command would deliver several messages, the step is only the
+ * first of them. Heartbeats pass together with the last one.
+ * @type {(frame: Frame, lesson: Lesson) => Step}
+ */
+function guidedStepOf(frame, { delivery, delivery_from: from, delivery_to: to, delivers_oldest: deliversOldest }) {
+  const passable = frame.held.filter(m => !linkOf(frame, m.from, m.to)?.cut)
+  if (deliversOldest && !from) return { command: 'deliver', message: passable[0] }
+  const onLink = passable.filter(m => m.from === from && m.to === to)
+  const news = onLink.filter(m => m.kind !== 'heartbeat')
+  if (news.length > 1 || (deliversOldest && onLink.length > 0)) return stepOnLink(onLink[0])
+  return { command: delivery, message: news[0], withHeartbeat: !frame.slow_motion && onLink.length > news.length }
+}
+
+/**
+ * Returns the command of Step, and the message that it delivers. The page announces that message.
+ * @param {Frame} frame
+ * @returns {Step}
+ */
+export function stepOf(frame) {
+  if (frame.lesson && isGuided(frame)) return guidedStepOf(frame, frame.lesson)
+  const next = frame.held.find(m => m.next)
+  if (next) return stepOnLink(next)
+  return { command: frame.slow_motion?.timeout ? 'elect' : '' }
+}
 
 /**
  * Returns the message that the next step would deliver.
  * @param {Frame} frame
- * @returns {Message | undefined}
  */
-export function nextOf(frame) {
-  const { lesson, held } = frame
-  if (!lesson || !isGuided(frame)) return held.find(m => m.next)
-  return lesson.delivery && lesson.delivery_from ? firstOn(frame, lesson.delivery_from, lesson.delivery_to) : undefined
-}
-
-/**
- * Returns the command that takes one step, '' if there is none to take.
- * @param {Frame} frame
- */
-function stepOf(frame) {
-  if (isGuided(frame)) return frame.lesson?.delivery ?? ''
-  const next = nextOf(frame)
-  if (!next) return frame.slow_motion?.timeout ? 'elect' : ''
-  // Names are easier to read than an ID, and they stay true when a link plays the commands again.
-  return next === firstOn(frame, next.from, next.to) ? `deliver ${next.from} ${next.to}` : `deliver ${next.id}`
-}
+export const nextOf = frame => stepOf(frame).message
 
 /**
  * Returns the buttons of slow motion. While it plays, Step only pauses: its message may be gone before the click.
@@ -72,7 +87,7 @@ function stepOf(frame) {
 export function motionOf(frame, pace) {
   const isPaused = holds(frame) && !isPlaying(frame)
   const toggle = isPaused ? playAt(pace) : pause
-  const step = isPlaying(frame) ? pause : stepOf(frame)
+  const step = isPlaying(frame) ? pause : stepOf(frame).command
   const unlessGuided = (/** @type {string} */ command) => (isGuided(frame) ? '' : command)
   const release = holds(frame) ? unlessGuided('release') : ''
   const motion = { group: 'motion', isQuiet: true }

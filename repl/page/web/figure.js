@@ -1,6 +1,7 @@
 // Draws what only an arranged cluster has: narrow cells, the answer of each voter, and the line below the logs.
 import { captionOf, titleOf, verdictOfVoter } from './arranged.js'
 import { showFold } from './details.js'
+import { votesWidth } from './grid.js'
 import { captionHeight } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
@@ -49,10 +50,11 @@ export const drawGap = (name, { from, to, width }, height) =>
  * Breaks a text after as many words as fit into a width.
  * @param {string} words
  * @param {number} width
+ * @param {number} size
  */
-function broken(words, width) {
+function broken(words, width, size) {
   const all = words.split(' ')
-  const end = all.findLastIndex((_, i) => widthOf(all.slice(0, i + 1).join(' '), 12) <= width) + 1
+  const end = all.findLastIndex((_, i) => widthOf(all.slice(0, i + 1).join(' '), size) <= width) + 1
   return [all.slice(0, end).join(' '), all.slice(end).join(' ')]
 }
 
@@ -66,18 +68,19 @@ export function drawVote(member, { frame, columns: { votesX }, layout: { entryHe
   if (!votesX || !verdict) return undefined
   const { vote, gist, why } = verdict
   const width = logRight + 7 - votesX
+  const size = Math.max(12, Math.floor(Math.min((12 * (width + 7)) / votesWidth, entryHeight / 2.2)))
   const answer = `${vote.voter === vote.candidate ? '' : vote.granted ? '✓ ' : '✗ '}${verdict.answer}`
-  const rest = width - widthOf(`${answer}: `, 12, true)
+  const rest = width - widthOf(`${answer}: `, size, true)
   // A reason in the voter's own words begins in the first line if the second one is too short for it.
-  const isLong = why.every(form => widthOf(form, 12) > width)
-  const [beginning, end] = isLong ? broken(why[0], rest) : [widthOf(gist, 12) <= rest && gist]
+  const isLong = why.every(form => widthOf(form, size) > width)
+  const [beginning, end] = isLong ? broken(why[0], rest, size) : [widthOf(gist, size) <= rest && gist]
   return h(
     'g',
     { key: 'vote', class: classes('vote', vote.granted ? 'yes' : 'no') },
     path(`M${votesX - 7} ${-entryHeight / 2}v${entryHeight}`, 'divider'),
-    text(votesX, -3, 12, '', span('bold', answer), beginning && `: ${beginning}`),
+    text(votesX, -size / 4, size, '', span('bold', answer), beginning && `: ${beginning}`),
     ' ',
-    text(votesX, 12, 12, '', fitted(end ? [end] : why, width, 12)),
+    text(votesX, size, size, '', fitted(end ? [end] : why, width, size)),
   )
 }
 

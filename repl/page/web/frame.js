@@ -16,6 +16,12 @@
 export const isRunning = member => member.state === 'running'
 
 /**
+ * Reports whether a member has no vote, for good or because it is still joining.
+ * @param {Member} member
+ */
+export const isLearner = ({ voter, learner, role }) => learner || (!voter && role === 'learner')
+
+/**
  * Reports whether a node can never vote again, because its data is gone or differs from that of the others.
  * @param {Member} member
  */
@@ -31,6 +37,13 @@ export function lostMajority({ members, quorum: { voters, needed, reachable } })
   const mayKnowMore = members.some(m => !m.voter && !m.learner && !m.outside && !isBeyondRepair(m) && m.state !== 'removed')
   return reachable < needed && voters - lost.length < needed && !mayKnowMore ? lost : []
 }
+
+/**
+ * Returns what the question of a button relies on, as a text that can be compared.
+ * @param {Frame} frame
+ */
+export const premiseOf = ({ cluster, members }) =>
+  JSON.stringify([cluster, members.map(m => [m.name, m.state, m.voter, m.outside, m.role === 'leader'])])
 
 /**
  * Reports whether the messages of some link are held. A single node has no link, but its timer waits.

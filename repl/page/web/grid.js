@@ -10,7 +10,8 @@ const widestCell = 44
 const narrowestCell = 18 // it has room for two digits
 const writeWidth = 72 // of the column of a write that the user has made
 const mostWrites = 4 // that get such a column
-const votesWidth = 196
+export const votesWidth = 196
+const mostForVotes = 1.5 * votesWidth // if the logs leave room, the votes get larger letters
 const gap = 2
 
 /**
@@ -84,6 +85,7 @@ export function chooseGrid(frame, { logLeft, logRight, phone }, marked, wantsDat
     x += column.width + gap
     return column
   })
-  const votesX = hasVotes ? logRight - votesWidth + 14 : 0
-  return { columns, gap, dataX: hasData ? logLeft + room + 15 : 0, votesX }
+  const spare = hasVotes ? Math.max(0, Math.min(mostForVotes - votesWidth, logLeft + room - x)) : 0
+  const votesX = hasVotes ? logRight - votesWidth - spare + 14 : 0
+  return { columns, gap, dataX: hasData ? logLeft + room - spare + 15 : 0, votesX }
 }

@@ -2,7 +2,7 @@
 import { verdictOfVoter } from './arranged.js'
 import { colorOf } from './colors.js'
 import { showMember } from './details.js'
-import { holds, isRunning, leaderOf, sidesOf } from './frame.js'
+import { holds, isLearner, isRunning, leaderOf, sidesOf } from './frame.js'
 import { laneTop, tallEntry, tallestEntry } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
@@ -27,8 +27,10 @@ function roleOf(member, frame) {
   } = frame
   if (member.outside && isRunning(member)) return { word: 'no member', look: 'waiting', remark: member.fault }
   if (member.outside && member.state !== 'removed') return { word: member.state, look: 'down', remark: 'no member' }
-  if (!isRunning(member))
-    return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: member.fault }
+  if (!isRunning(member)) {
+    const remark = [isLearner(member) && 'learner', member.fault].filter(Boolean).join(', ')
+    return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark }
+  }
   // But tells this user no more.
   if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' }
   const candidacy = member.role === 'candidate' && member.raft?.candidacy // it has a dot for each vote that it needs
@@ -82,6 +84,7 @@ function linesOf(member, { frame, fields }) {
   // Its term may have risen since its last answer.
   if (!term || (!isRunning(member) && member.state !== 'paused')) return []
   const termLine = fields ? [named('currentTerm', term)] : line(`term ${term}`, 'term bold')
+  if (isLearner(member)) return [...termLine, ...line(isRunning(member) ? 'has no vote' : '', 'soft')]
   if (fields && raft) return [...termLine, named('votedFor', raft.voted_for || 'none')]
   if (candidacy) return [...termLine, ...line(`${candidacy.votes.length} yes, ${candidacy.needed} needed`, '')]
   const isVoting =
@@ -161,9 +164,10 @@ function drawWords(member, stage, place, name) {
   const size = isTall && widthOf(word, 16, true) <= space ? 16 : lowSize
   const fits = (/** @type {string} */ plain) => widthOf(plain, size, true) <= space
   /** @type {Line[]} */
-  const rows = fits(titleText)
+  const wanted = fits(titleText)
     ? [{ plain: titleText, content: title }, first, second]
     : [...line(word, 'bold'), first, ...line(remark, 'soft'), second]
+  const rows = wanted.filter(Boolean) // a node that is down has no lines
   if (!isTall && rows[2] && fits(`${rows[0].plain} ${rows[1].plain}`)) {
     rows.splice(0, 2, {
       plain: `${rows[0].plain} ${rows[1].plain}`,
@@ -172,7 +176,7 @@ function drawWords(member, stage, place, name) {
   }
   rows.splice(2, 0, ...line(name && fitted([name], space, 12), 'soft'))
   const most = layout.entryHeight >= tallestEntry ? 4 : isTall || layout.pitch >= 70 ? 3 : 2
-  const shown = rows.filter(Boolean).slice(0, most)
+  const shown = rows.slice(0, most)
   const step = isTall ? 18 : 15.5
   const top = place.y - ((shown.length - 1) * step) / 2
   return shown.map((row, i) => {
@@ -197,6 +201,17 @@ function drawRing(member, radius) {
     h('circle', { key: 'track', class: 'track', r: radius }),
     h('circle', { key: 'timer', class: look, r: radius, pathLength: 1, 'stroke-dasharray': `${part.toFixed(2)} 1` }),
   ]
+}
+
+/**
+ * A voter is round, and a learner is square, whatever its state.
+ * @param {Member} member
+ * @param {number} radius
+ */
+function drawBody(member, radius) {
+  if (!isLearner(member)) return h('circle', { key: 'body', class: 'body', r: radius })
+  const half = 0.84 * radius
+  return rect(-half, -half, 2 * half, 2 * half, 0.25 * radius, 'body')
 }
 
 /**
@@ -243,7 +258,7 @@ export function drawNode(member, stage) {
       { 'data-member': member.name, ...at(place.x, place.y), ...clickable(label, () => showMember(member.name)) },
       h('title', {}, member.name),
       h('circle', { key: 'halo', class: 'halo', r: radius + 4 }),
-      h('circle', { key: 'body', class: 'body', r: inner }),
+      drawBody(member, inner),
       ring,
       text(0, size * 0.35, size, 'name bold middle', name),
     ),

@@ -161,7 +161,8 @@ function send(m, frame) {
  * @param {Frame} frame
  */
 function isLost(m, frame) {
-  const isDown = ['killed', 'stopped', 'failed', 'wiped'].includes(memberOf(frame, m.to)?.state ?? '')
+  const down = ['killed', 'stopped', 'failed', 'wiped', 'removed', 'diverged']
+  const isDown = down.includes(memberOf(frame, m.to)?.state ?? '')
   return isDown || Boolean(linkOf(frame, m.from, m.to)?.cut) || m.lost >= m.count
 }
 

@@ -1,7 +1,7 @@
 // The two sentences above the picture. They are made from the frame that is shown, so they agree with the picture.
 import { openingOf, whileLeaderless } from './arranged.js'
-import { nextOf } from './controls.js'
-import { hides, holds, isRunning, leaderOf, linkOf, lostMajority, sidesOf } from './frame.js'
+import { nextOf, stepOf } from './controls.js'
+import { hides, holds, isLearner, isRunning, leaderOf, linkOf, lostMajority, sidesOf } from './frame.js'
 import { delay } from './playback.js'
 import { beginsAlike, count, listed, spelled, visible, wordsOf } from './words.js'
 import { lastStage, writeOf } from './write.js'
@@ -61,12 +61,13 @@ function aboutLeader(frame, leader) {
   const names = others
     .filter(m => isRunning(m) && m.reachable && m.role === 'follower' && m.term === leader.term)
     .map(m => m.name)
+  const group = frame.members.some(isLearner) ? 'other voters' : 'others'
   const who =
     names.length === 1 || listed(names).length <= longestList
       ? listed(names)
       : names.length === others.length
-        ? 'All others'
-        : `${names.length} of ${others.length} others`
+        ? `All ${group}`
+        : `${names.length} of ${others.length} ${group}`
   const leads = `${leader.name} leads in term ${leader.term}.`
   return names.length ? `${leads} ${who} ${names.length === 1 ? 'follows' : 'follow'}.` : leads
 }
@@ -77,7 +78,7 @@ function aboutLeader(frame, leader) {
  * @param {Context} context
  */
 function outlook(frame, { latest, moving }) {
-  const next = nextOf(frame)
+  const { message: next, withHeartbeat } = stepOf(frame)
   const waiting = frame.held.filter(m => m.kind !== 'heartbeat').length
   const timers = frame.timers_wait ? ' The timers wait.' : ''
   const message = moving ?? next
@@ -85,7 +86,8 @@ function outlook(frame, { latest, moving }) {
     const { from, to } = message
     const reason = message.reason || message.why_granted
     const what = visible(wordsOf(message, frame).slice(0, 2).filter(Boolean).join(', '))
-    return `${moving ? 'Now' : 'Next'}, ${from} → ${to}: ${what}${reason ? ` (“${reason}”)` : ''}`
+    const along = withHeartbeat && !moving ? ', with a heartbeat' : ''
+    return `${moving ? 'Now' : 'Next'}, ${from} → ${to}${along}: ${what}${reason ? ` (“${reason}”)` : ''}`
   }
   if (frame.slow_motion?.timeout) return `Next, the election timer of ${frame.slow_motion.timeout} runs out.`
   if (waiting) return `${count(waiting, 'message is', 'messages are')} held.${timers}`
@@ -145,8 +147,11 @@ function isOnlyHeldUp(frame, leader) {
 function untilMajority(frame) {
   const lost = lostMajority(frame)
   if (lost.length) return `${listed(lost)} will never vote again, and the others are too few for an election.`
-  if (!frame.members.some(isRunning)) return 'Nothing can be written until a majority of the nodes runs.'
-  return `Nothing can be written until ${frame.quorum.needed} can.`
+  if (!frame.members.some(isRunning)) return 'Nothing can be written until a majority of the voters runs.'
+  const learners = frame.members.filter(m => isLearner(m) && isRunning(m)).map(m => m.name)
+  const are = learners.length > 1 ? 'are learners, and do' : 'is a learner, and does'
+  const uncounted = learners.length > 0 ? ` ${listed(learners)} ${are} not count.` : ''
+  return `Nothing can be written until ${frame.quorum.needed} can.${uncounted}`
 }
 
 /**
@@ -171,20 +176,22 @@ export function sentencesOf(frame, context) {
     ]
   }
   if (!reachable && !frame.members.some(isRunning)) return ['No node answers.', frame.trouble || untilMajority(frame)]
+  const next = holds(frame) ? outlook(frame, context) : undefined
+  // While the person takes the steps, the message of the next one matters more than a rule.
+  const step = nextOf(frame) && !frame.slow_motion?.pace_ms ? next : undefined
   if (voters > 0 && reachable < needed && !isOnlyHeldUp(frame, leader)) {
     return [
       `No majority: ${reachable} of ${voters} voters can be reached.`,
-      frame.trouble || untilMajority(frame),
+      step ?? (frame.trouble || untilMajority(frame)),
     ]
   }
   if (frame.hidden_leader) return [`${frame.hidden_leader} leads.`, frame.trouble]
-  const next = holds(frame) ? outlook(frame, context) : undefined
   if (!leader?.reachable) {
     const waiting = !leader && whileLeaderless(frame)
-    if (waiting) return waiting
+    if (waiting) return [waiting[0], step ?? waiting[1]]
     const paused = frame.members.find(m => m.role === 'leader' && m.state === 'paused')
     const lead = leader ? `${leader.name} is cut off.` : paused ? `${paused.name} is silent.` : 'No leader.'
-    if (election) return [`${lead} ${election[0]}`, election[1]]
+    if (election) return [`${lead} ${election[0]}`, step ?? election[1]]
     return [`${lead} Writes wait.`, next ?? newsOf(frame, context) ?? 'When a timer runs out, an election can begin.']
   }
   const write = holds(frame) && !hides(frame, 'commit') ? writeOf(frame) : undefined
@@ -195,6 +202,6 @@ export function sentencesOf(frame, context) {
     const why = 'A new leader commits older entries only together with one of its own term.'
     return [`${leader.name} leads in term ${leader.term} and adds ${added}.`, next ?? why]
   }
-  const challenger = next && election ? election[0] : undefined
+  const challenger = next && !step && election ? election[0] : undefined
   return [aboutLeader(frame, leader), challenger ?? next ?? newsOf(frame, context) ?? routine(frame, leader)]
 }

@@ -1,6 +1,7 @@
 // The command line. Whatever the person clicks is run here, so that they see the command for it.
 import { stir } from './calm.js'
 import { $, say } from './dom.js'
+import { premiseOf } from './frame.js'
 import { confirm, start } from './output.js'
 import { latest, show } from './playback.js'
 import { h } from './render.js'
@@ -54,6 +55,20 @@ export function preview(command) {
   line.value = command || draft
 }
 
+/**
+ * Asks the question of a button. A yes does not count if the members have changed meanwhile, as from another tab.
+ * @param {string} question
+ * @param {string} command
+ */
+async function confirmCurrent(question, command) {
+  const premise = premiseOf(latest())
+  if (!(await confirm(question, command))) return false
+  if (premiseOf(latest()) === premise) return true
+  say($('#candidates'), 'Nothing was run, because the cluster has changed since the question.')
+  addEventListener('command', () => say($('#candidates'), ''), { once: true })
+  return false
+}
+
 /** @type {Map<string, Frame | 'running'>} By group of buttons: the latest frame when its last command ended. */
 const pressed = new Map()
 
@@ -67,7 +82,7 @@ export function running({ command, shown = command, question, group = command, k
   const last = pressed.get(group)
   const isBusy = last !== undefined && (last === 'running' || last === latest())
   const onclick = async () => {
-    if (question && !(await confirm(question, command))) return
+    if (question && !(await confirmCurrent(question, command))) return
     pressed.set(group, 'running')
     const job = await run(command, shown, { keepsPlace })
     pressed.set(group, latest())

@@ -209,6 +209,7 @@ export {}
  * @property {string} delivery
  * @property {string} delivery_from
  * @property {string} delivery_to
+ * @property {boolean} delivers_oldest
  */
 
 /**

@@ -56,7 +56,8 @@ export const size = bytes => (bytes < 1024 ? `${bytes} B` : `${Math.round(bytes 
  */
 export function formsOf({ put, housekeeping, commands, text, voters }) {
   if (voters?.added) return [`add voter ${voters.added}`, `add ${voters.added}`, `+${voters.added}`]
-  if (voters?.removed) return [`${voters.demoted ? 'demote' : 'remove'} ${voters.removed}`, `−${voters.removed}`]
+  if (voters?.demoted) return [`demote ${voters.removed}`, 'demote', `↓${voters.removed}`]
+  if (voters?.removed) return [`remove ${voters.removed}`, `−${voters.removed}`]
   if (voters) return [text, 'members', 'config']
   if (put && put.size > longValue) return [`${put.key}, ${size(put.size)}`, put.key]
   if (put?.conditional) return [`${put.key} = ${put.value}?`, `${put.key}=${put.value}?`, `${put.value}?`]

@@ -6,6 +6,7 @@ import { frame, leader, links, log, member, message, request, slowFrame } from '
 
 const three = [leader('n1'), member('n2'), member('n3')]
 const withThird = fields => frame([leader('n1'), member('n2'), member('n3', fields)])
+const learner = { voter: false, learner: true, role: 'learner' }
 const paused = { slow_motion: { pace_ms: 0, timeout: '' } }
 const append = to => message('n1', to, { id: to === 'n2' ? 1 : 2, entries: 1 })
 const reply = message('n2', 'n1', { id: 3, response: true, next: true })
@@ -24,6 +25,7 @@ const lesson = (fields = {}) => ({
   delivery: '',
   delivery_from: '',
   delivery_to: '',
+  delivers_oldest: false,
   ...fields,
 })
 const choices = [{ text: 'Yes', command: 'learn a' }]
@@ -36,18 +38,18 @@ const play = 'hold -pace 1.5s'
 for (const [name, shown, want] of [
   ['real time', frame(), [pause, '', '']],
   ['slow motion plays', slowFrame(three, { held: [reply] }), [pause, pause, 'release']],
-  ['paused', slowFrame(three, { ...paused, held: [append('n3'), reply] }), [play, 'deliver n2 n1', 'release']],
+  ['paused', slowFrame(three, { ...paused, held: [append('n3'), reply] }), [play, 'deliver n2 n1 -n 1', 'release']],
   ['paused without a message', slowFrame(three, paused), [play, '', 'release']],
   [
     'paused before a heartbeat',
     slowFrame(three, { ...paused, held: [{ ...reply, kind: 'heartbeat' }] }),
-    [play, 'deliver 3', 'release'],
+    [play, 'deliver n2 n1 -n 1', 'release'],
   ],
   ['a timer is next', slowFrame(three, { slow_motion: { pace_ms: 0, timeout: 'n2' } }), [play, 'elect', 'release']],
   [
     'the person has paused a lesson',
     slowFrame(three, { ...paused, lesson: lesson(), held: [reply] }),
-    [play, 'deliver n2 n1', 'release'],
+    [play, 'deliver n2 n1 -n 1', 'release'],
   ],
   [
     'the person has paused a prediction',
@@ -79,6 +81,24 @@ test('the next message is that of the lesson, or else that of slow motion', () =
   assert.equal(nextOf(slowFrame(three, { ...paused, held, lesson: lesson(toN3) })), held[1])
   assert.equal(nextOf(slowFrame(three, { ...paused, held, lesson: lesson({ holds: true }) })), undefined)
 })
+
+const heartbeat = message('n1', 'n3', { id: 4, kind: 'heartbeat' })
+const vote = message('n1', 'n3', { id: 5, kind: 'vote' })
+const twelve = { holds: true, delivery: 'deliver -n 12', delivers_oldest: true }
+
+// Each row has the command of Step, and the ID of the message that the page announces.
+for (const [name, step, held, want] of [
+  ['several wait on its link', null, [{ ...append('n3'), next: true }, vote], ['deliver n1 n3 -n 1', 2]],
+  ['a lesson asks for a link with two', lesson(toN3), [append('n3'), vote], ['deliver n1 n3 -n 1', 2]],
+  ['a heartbeat is before these two', lesson(toN3), [heartbeat, append('n3'), vote], ['deliver n1 n3 -n 1', 4]],
+  ['the last one is left', lesson(toN3), [vote], ['deliver n1 n3', 5]],
+  ['a lesson asks for twelve', lesson(twelve), [append('n2'), append('n3'), reply], ['deliver', 1]],
+]) {
+  test(`Step delivers one message: ${name}`, () => {
+    const shown = slowFrame(three, { ...paused, lesson: step, held })
+    assert.deepEqual([motionOf(shown, 1500).step.command, nextOf(shown).id], want)
+  })
+}
 
 // Each row has the next thing to do, and the enabled ways out.
 for (const [name, fields, onward, exits] of [
@@ -171,7 +191,6 @@ test('leadership is offered only to a voter that the leader reaches', () => {
 })
 
 test('a permanent learner is offered a vote, and is replaced by a learner', () => {
-  const learner = { voter: false, learner: true, role: 'learner' }
   assert.equal(commandOf(withThird(learner), 'n3', 'Give it a vote'), 'promote n3')
   assert.equal(commandOf(withThird({ ...learner, reachable: false }), 'n3', 'Give it a vote'), '')
   assert.equal(general(withThird({ ...learner, state: 'wiped' })).at(-1).command, 'remove n3 -y; add n3 -learner')
@@ -204,6 +223,7 @@ const outside = { outside: true, voter: false, role: 'waiting' }
 const wiped = name => member(name, { state: 'wiped' })
 const killed = (name, fields) => member(name, { state: 'killed', ...fields })
 const twoAndDown = fields => frame([leader('n1'), member('n2'), killed('n3', fields)])
+const addedAgain = ['wipe n3 -y; add n3?', 'wipe n3 -y; add n3 -learner?']
 
 // Each row has the commands of n3's buttons. One that asks first ends with a question mark.
 for (const [name, shown, want] of [
@@ -211,9 +231,9 @@ for (const [name, shown, want] of [
   ['failed, with a repaired disk', withThird({ state: 'failed' }), ['start n3', 'remove n3']],
   ['wiped', withThird({ state: 'wiped' }), ['remove n3 -y; add n3?', 'remove n3']],
   ['diverged', withThird({ state: 'diverged' }), ['wipe n3 -y; remove n3 -y; add n3?', 'remove n3']],
-  ['removed', withThird({ state: 'removed', ...outside }), ['wipe n3 -y; add n3?']],
-  ['removed while it was down', twoAndDown(outside), ['wipe n3 -y; add n3?']],
-  ['removed, with a broken disk', twoAndDown({ ...outside, fault: 'full disk' }), ['heal n3; wipe n3 -y; add n3?']],
+  ['removed', withThird({ state: 'removed', ...outside }), addedAgain],
+  ['removed while it was down', twoAndDown(outside), addedAgain],
+  ['removed, with a broken disk', twoAndDown({ ...outside, fault: 'full disk' }), addedAgain.map(c => `heal n3; ${c}`)],
   ['killed, without a majority', frame([member('n1'), killed('n2'), killed('n3')]), ['start n3', '']],
 ]) {
   test(`the buttons of a node: ${name}`, () => {
@@ -232,7 +252,7 @@ for (const [name, shown, want] of [
   ['its disk is repaired', withThird({ state: 'failed' }), 'Start n3: start n3'],
   ['a node is wiped', withThird({ state: 'wiped' }), 'Replace n3: remove n3 -y; add n3'],
   ['an add was canceled', frame(three.slice(0, 2)), 'Add n3: add n3'],
-  ['a killed node was removed', twoAndDown(outside), 'Repair: heal'],
+  ['a killed node was removed', twoAndDown(outside), 'Add n3 as a voter: wipe n3 -y; add n3'],
   ['the majority is wiped', frame([member('n1'), wiped('n2'), wiped('n3')]), 'What now?: health'],
   [
     'a node that is down may know other voters',
@@ -246,8 +266,56 @@ for (const [name, shown, want] of [
   })
 }
 
+const ofRunning = ['kill n1', 'stop n1', 'pause n1', 'isolate n1']
+const looks = ['status n1', 'log n1']
+const addsLearner = 'wipe n1 -y; add n1 -learner'
+
+// n1 is a learner, so that it comes before the voters. Each row has its enabled buttons and the suggested command with a
+// majority, and its enabled buttons without one. Then the suggestion is always to start a voter.
+for (const [name, fields, buttons, suggested, buttonsWithoutMajority] of [
+  ['running', {}, [...ofRunning, 'promote n1', ...looks, 'remove n1'], 'heal', [...ofRunning, ...looks]],
+  ['catching up', { learner: false }, [...ofRunning, ...looks, 'remove n1'], 'heal', [...ofRunning, ...looks]],
+  ['joining', { state: 'joining' }, ['health'], 'heal', ['health']],
+  ['killed', { state: 'killed' }, ['start n1', 'remove n1'], 'start n1', ['start n1']],
+  ['killed while it joined', { state: 'killed', learner: false }, ['start n1', 'remove n1'], 'start n1', ['start n1']],
+  [
+    'failed',
+    { state: 'failed', fault: 'full disk' },
+    ['heal n1; start n1', 'remove n1'],
+    'heal; start n1',
+    ['heal n1; start n1'],
+  ],
+  ['paused', { state: 'paused' }, ['resume n1', 'kill n1', 'remove n1'], 'heal', ['resume n1', 'kill n1']],
+  ['wiped', { state: 'wiped' }, ['remove n1 -y; add n1 -learner', 'remove n1'], 'remove n1 -y; add n1 -learner', []],
+  ['removed', { state: 'removed', learner: false, ...outside }, ['wipe n1 -y; add n1', addsLearner], addsLearner, []],
+]) {
+  const enabled = shown => ofMember(shown, shown.members[0]).flatMap(offer => offer.command || [])
+  const n1 = member('n1', { ...learner, ...fields })
+  test(`a learner that is ${name}, with a majority`, () => {
+    const shown = frame([n1, leader('n2'), member('n3'), member('n4')])
+    assert.deepEqual(enabled(shown), buttons)
+    assert.equal(general(shown).at(-1).command, suggested)
+  })
+  test(`a learner that is ${name}, without a majority`, () => {
+    const members = [n1, member('n2'), killed('n3'), killed('n4')]
+    assert.deepEqual(enabled(frame(members)), buttonsWithoutMajority)
+    assert.equal(general(frame(members)).at(-1).command, 'start n3')
+  })
+}
+
+test('a broken link of a learner does not come before a voter', () => {
+  const members = [member('n1', learner), member('n2'), killed('n3'), killed('n4')]
+  assert.equal(general(frame(members, { links: links(members.slice(0, 2), { cut: true }) })).at(-1).command, 'start n3')
+})
+
+test('a voter can lose its vote if that leaves a majority', () => {
+  assert.equal(commandOf(frame(three), 'n1', 'Take its vote'), 'demote n1')
+  assert.equal(commandOf(twoAndDown(), 'n2', 'Take its vote'), '')
+})
+
 test('a new node gets the first free name', () => {
   assert.equal(ofNewNode(frame(three)).command, 'add n4')
+  assert.equal(ofNewNode(frame(three), true).command, 'add n4 -learner')
   assert.equal(ofNewNode(frame([leader('n1'), member('n3')])).command, 'add n2')
   assert.equal(ofNewNode(frame(three.slice(1))).command, '', 'without a leader')
 })

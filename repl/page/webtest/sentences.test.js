@@ -133,6 +133,22 @@ for (const [shown, want, context] of [
   [frame([leader('n1', { reachable: false }), leader('n2'), member('n3')]), /^n1 and n2 lead in the same term, 2./],
   [slowFrame(healthy.members), /\/ No message waits./],
   [slowFrame(healthy.members, { held: [next] }), /\/ Next, n1 → n2: AppendEntries, 12 is committed$/],
+  [
+    slowFrame([killed('n1'), candidate('n2'), member('n3')], { held: [next], slow_motion: { pace_ms: 0 } }),
+    /n2 needs one more vote.* \/ Next, n1 → n2/,
+  ],
+  [
+    frame([member('n1'), killed('n2'), killed('n3'), member('n4', { voter: false, role: 'learner' })]),
+    /^No majority.* n4 is a learner, and does not count.$/,
+  ],
+  [
+    slowFrame(healthy.members, {
+      slow_motion: null,
+      held: [{ ...next, kind: 'heartbeat' }, next],
+      lesson: { holds: true, delivery: 'deliver n1 n2', delivery_from: 'n1', delivery_to: 'n2' },
+    }),
+    /\/ Next, n1 → n2, with a heartbeat: AppendEntries/,
+  ],
   [slowFrame(healthy.members), /\/ Now, n1 → n2: AppendEntries/, { moving: next }],
   [frame(undefined, { status_only: true, now: 'No member answers.' }), /^No member answers./],
 ]) {
@@ -141,7 +157,7 @@ for (const [shown, want, context] of [
 
 test('no election is promised to nodes that cannot hold one', () => {
   const all = (fields, first = fields) => [member('n1', first), member('n2', fields), member('n3', fields)]
-  const nobody = 'No node answers. / Nothing can be written until a majority of the nodes runs.'
+  const nobody = 'No node answers. / Nothing can be written until a majority of the voters runs.'
   assert.equal(said(frame(all({ state: 'killed' }))), nobody)
   assert.equal(said(frame(all({ state: 'killed', voter: false }))), nobody, 'after a reload the voters are not known')
   assert.match(said(frame(all({ state: 'wiped' }, {}))), /n2 and n3 will never vote again/)

@@ -106,7 +106,7 @@ func (v view) member(i int) member {
 func (v view) role(i int) client.Role {
 	seen, own := v.Members[i], v.Own[i]
 	switch {
-	case v.FromLeader && own.Value.Role == client.RoleFollower && !seen.Voter:
+	case v.FromLeader && believesItVotes(own.Value) && !seen.Voter:
 		return client.RoleLearner
 	case v.FromLeader && own.Value.Role == client.RoleLearner && seen.Voter:
 		return seen.Role
@@ -121,6 +121,11 @@ func (v view) role(i int) client.Role {
 	}
 }
 
+// believesItVotes reports whether a member follows or campaigns as a voter. It may have missed its demotion.
+func believesItVotes(own client.Status) bool {
+	return own.Role == client.RoleFollower || own.Role == client.RoleCandidate
+}
+
 func roleState(r client.Role) print.State {
 	if r == client.RoleLeader {
 		return print.State{Word: string(r), Mood: print.Good}
@@ -132,8 +137,7 @@ func roleState(r client.Role) print.State {
 // Such a learner knows that it stays one only when it has applied the log up to its own joining.
 func (v view) isJoining(i int) bool {
 	listed, own := v.Members[i], v.Own[i].Value
-	wasJustDemoted := own.Role == client.RoleFollower
-	return !listed.Voter && (!listed.StaysLearner || (!own.Self.StaysLearner && !wasJustDemoted))
+	return !listed.Voter && (!listed.StaysLearner || (!own.Self.StaysLearner && !believesItVotes(own)))
 }
 
 // state returns the STATE of a member. Programs may rely on a fixed set of words, so only a person gets the finer ones.

@@ -58,6 +58,7 @@ func TestMessageToKilledNode(t *testing.T) {
 	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
 		run("hold; expect messages -o csv contains n1,n3,false within 30s; kill n3")
 		run("expect deliver n1 n3 -n 1 -o csv matches '^lost,'")
+		run("expect messages -o csv contains n1,n2,false within 30s")
 		run("expect deliver n1 n2 -n 1 -o csv matches '^delivered,'")
 	})
 }

@@ -158,6 +158,10 @@ func describe(c *kvv1.Command) (kind, text string) {
 			return "restore", fmt.Sprintf("continue far above revision %d if the store is new", op.Compact.GetRevision())
 		}
 		return "compaction", fmt.Sprintf("compact the history before revision %d", op.Compact.GetRevision())
+	case *kvv1.Command_Archive:
+		return "compaction", fmt.Sprintf("compact the history before revision %d", op.Archive.GetRevision())
+	case *kvv1.Command_Tick:
+		return "tick", fmt.Sprintf("let the history age by %s", time.Duration(op.Tick.GetElapsedMs())*time.Millisecond)
 	case *kvv1.Command_GrantLease:
 		return "new lease", fmt.Sprintf("grant a lease of %s", time.Duration(op.GrantLease.GetTtlMs())*time.Millisecond)
 	case *kvv1.Command_RevokeLease:

@@ -1,16 +1,74 @@
 package fsm
 
-import "iter"
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
 
-// This file reads the changes of a range or of a revision. Each answer is complete, or it is ErrCompacted.
+// This file reads the past of a range or of a revision, from the history and the archive. Each answer is complete, or
+// it is ErrCompacted. archive.go has the argument.
+
+// CompactedError is ErrCompacted for a range, and says how far back that range can be read.
+type CompactedError struct {
+	// Oldest is the first revision from which all changes of the range are kept.
+	Oldest uint64
+	// Since is the first time at which the range can be read, as Unix time in nanoseconds; 0 if none is recorded.
+	Since int64
+}
+
+func (*CompactedError) Error() string { return ErrCompacted.Error() }
+func (*CompactedError) Unwrap() error { return ErrCompacted }
+
+// Compacted returns the error for a read of a range before its reach.
+func (m *Machine) Compacted(r Range) *CompactedError { return m.head.Load().compacted(r) }
+
+func (s *summary) compacted(r Range) *CompactedError {
+	oldest := s.oldestOf(r)
+	return &CompactedError{oldest, s.firstMoment(oldest - 1).Time}
+}
+
+// readableIn is readable for one range, which the archive may let reach further back.
+func (s *summary) readableIn(r Range, revision uint64) (uint64, error) {
+	if found, err := s.readable(revision); err != ErrCompacted {
+		return found, err
+	}
+	if revision+1 < s.oldestOf(r) {
+		return 0, ErrCompacted
+	}
+	return revision, nil
+}
+
+// readableIn adds the reach of the range to ErrCompacted.
+func (v *View) readableIn(r Range, revision uint64) (uint64, error) {
+	revision, err := v.summary.readableIn(r, revision)
+	if err == ErrCompacted {
+		return 0, v.compacted(r)
+	}
+	return revision, err
+}
+
+// Reach returns the oldest revision at which a range can be read, and after which its changes are complete.
+func (v *View) Reach(r Range) uint64 { return max(v.oldestOf(r)-1, 1) }
+
+// OldestOf returns the first revision from which all changes of a range are kept.
+func (v *View) OldestOf(r Range) uint64 { return v.oldestOf(r) }
 
 // ChangesAfter yields the changes of a range after a revision, in the order of their revisions. They may be read until
 // the view is released. Errors: ErrCompacted, ErrFutureRevision.
 func (v *View) ChangesAfter(r Range, revision uint64) (iter.Seq[Change], error) {
-	if _, err := v.readable(revision); err != nil {
+	if _, err := v.readableIn(r, revision); err != nil {
 		return nil, err
 	}
 	return func(yield func(Change) bool) {
+		byRevision := func(a, b Change) int { return cmp.Compare(a.Item.ModRevision, b.Item.ModRevision) }
+		if revision != 0 && revision+1 < v.oldest {
+			for _, c := range slices.SortedStableFunc(v.archive.changesFrom(r, revision+1), byRevision) {
+				if !yield(c) {
+					return
+				}
+			}
+		}
 		v.Changes(revision+1, func(c Change) bool { return !r.Contains(c.Item.Key) || yield(c) })
 	}, nil
 }
@@ -21,7 +79,7 @@ func (v *View) ChangesOf(revision uint64) (changes []Change, err error) {
 	case revision > v.revision:
 		return nil, ErrFutureRevision
 	case revision < v.oldest:
-		return nil, ErrCompacted
+		return v.archivedChangesOf(revision)
 	}
 	for _, c := range from(v.changes, revision) {
 		if c.item.ModRevision != revision {
@@ -32,5 +90,69 @@ func (v *View) ChangesOf(revision uint64) (changes []Change, err error) {
 	return changes, nil
 }
 
-// Reach returns the oldest revision at which a range can be read, and after which its changes are complete.
-func (v *View) Reach(Range) uint64 { return max(v.oldest-1, 1) }
+// archivedChangesOf is ChangesOf for a revision before the history. The losses cannot tell whether its changes are
+// complete, because it is not known in which folders they were. So it counts them.
+func (v *View) archivedChangesOf(revision uint64) (changes []Change, err error) {
+	for _, r := range v.archive.runs {
+		for _, c := range r.from(revision) {
+			if c.revision != revision {
+				break
+			}
+			changes = append(changes, c.Change)
+			if len(changes) == int(c.siblings) {
+				return changes, nil
+			}
+		}
+	}
+	if revision < v.oldestOf(Range{}) {
+		return nil, v.compacted(Range{})
+	}
+	return nil, nil // the first revision, or that of a jump
+}
+
+// KeysIn is Keys for one range, which may be read further back. Keys outside the range must not be read.
+func (v *View) KeysIn(r Range, revision uint64) (Keys, error) {
+	revision, err := v.readableIn(r, revision)
+	if err != nil {
+		return nil, err
+	}
+	return v.keysIn(r, revision, v.at), nil
+}
+
+// keysIn returns the keys of a range at a revision at which that range can be read. at returns keys from the history.
+func (s *summary) keysIn(r Range, revision uint64, at func(revision uint64) keysAt) Keys {
+	if revision+1 >= s.oldest {
+		return at(revision)
+	}
+	keys := archivedKeys{
+		overlay: &overlay{base: at(s.oldest - 1), written: make(map[string]*Item)},
+		undone:  s.archive.changesFrom(r, revision+1),
+	}
+	for c := range keys.undone {
+		if _, isKnown := keys.written[c.Item.Key]; !isKnown {
+			keys.written[c.Item.Key] = c.Prev
+		}
+	}
+	return keys
+}
+
+// archivedKeys are the keys right before the history, with archived changes undone.
+type archivedKeys struct {
+	*overlay
+	undone iter.Seq[Change]
+}
+
+// Count implements Keys.
+func (k archivedKeys) Count(r Range) int {
+	n := k.base.Count(r)
+	for c := range k.undone {
+		switch {
+		case !r.Contains(c.Item.Key):
+		case c.Item.Deleted():
+			n++
+		case c.Prev == nil:
+			n--
+		}
+	}
+	return n
+}

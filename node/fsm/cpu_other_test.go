@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func cpu(b *testing.B) time.Duration {
+func cpu(b testing.TB) time.Duration {
 	b.Skip("this benchmark measures processor time with getrusage")
 	return 0
 }

@@ -10,7 +10,7 @@ import (
 
 // cpu returns the CPU time of the process so far. On a machine that others use too it
 // says more than the time that passes.
-func cpu(b *testing.B) time.Duration {
+func cpu(b testing.TB) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -172,6 +173,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(golden(f, "snapshot.hex"))
 	f.Add(persisted(f, small(f)))
 	f.Add(persisted(f, New(Options{})))
+	f.Add(persisted(f, withArchive(f)))
 	f.Add(framed(f, stateRecord(5, 9)))
 	f.Add(framed(f, stateRecord(5, 9), itemRecord("a", 2, 3, 2), trailerRecord(1, 0)))
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -198,7 +200,9 @@ func tryRestore(t *testing.T, file []byte) bool {
 	if m.index > far || m.Revision() > far || m.state.leases.last > far || m.state.leases.lastGrant > far {
 		return true
 	}
-	for _, data := range [][]byte{goldenEntry2(t), deleteEverything(t)} {
+	readPast(m)
+	archive := join(must(tickCommand(time.Minute)), must(archiveCommand(m.Revision(), 1000, 0)))
+	for _, data := range [][]byte{goldenEntry2(t), deleteEverything(t), archive} {
 		a, b := results(t, m, data), results(t, back, data)
 		for i := range a {
 			if !sameResult(a[i], b[i]) {
@@ -252,6 +256,7 @@ func FuzzRecords(f *testing.F) {
 	}
 	add(encode(stateRecord(5, 9), memberRecord("n1"), memberRecord("n2"), itemRecord("a", 2, 3, 2), itemRecord("b", 3, 3, 1), trailerRecord(2, 2))...)
 	add(encode(stateRecord(5, 1), trailerRecord(0, 0))...)
+	add(records(f, persisted(f, withArchive(f)))...)
 	m := New(Options{})
 	for i, c := range goldenCommands() {
 		do(f, m, encoded(f, c))

@@ -67,7 +67,7 @@ func (it *Item) Author() string { return it.facts().author }
 func (v *View) Differences(
 	r Range, after, revision uint64, author string,
 ) (found []Difference, unchanged int, _ error) {
-	revision, err := v.readable(revision)
+	revision, err := v.readableIn(r, revision)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -94,7 +94,7 @@ func (v *View) Differences(
 	if author != "" {
 		return found, 0, nil
 	}
-	unchanged = v.at(revision).Count(r)
+	unchanged = v.keysIn(r, revision, v.at).Count(r)
 	for _, d := range found {
 		if !d.Last.Deleted() {
 			unchanged--
@@ -103,26 +103,34 @@ func (v *View) Differences(
 	return found, unchanged, nil
 }
 
-// DifferencesOf is Differences for the keys that one revision has changed. It selects the changes of that revision, and
-// visits only them and the later versions of their keys. Errors: those of ChangesOf.
+// DifferencesOf is Differences for the keys that one revision has changed. It selects the changes of that revision. Of
+// the history, it visits only them and the later versions of their keys. Errors: those of ChangesOf.
 func (v *View) DifferencesOf(selected, revision uint64) ([]Difference, error) {
 	changes, err := v.ChangesOf(selected)
 	if err != nil {
 		return nil, err
 	}
 	found := make([]Difference, len(changes))
-	var later []Change
+	// A folder that still has a change also has all later ones. One pass finds them, since a pass for each key would
+	// visit its whole folder.
+	archived := make(map[string][]Change)
+	if selected < v.oldest {
+		for c := range v.archive.changesFrom(Range{}, selected+1) {
+			archived[c.Item.Key] = append(archived[c.Item.Key], c)
+		}
+	}
 	for i, first := range changes {
-		later = later[:0]
-		v.History([]byte(first.Item.Key), func(c Change) bool {
-			if c.Item.ModRevision > selected && (revision == 0 || c.Item.ModRevision <= revision) {
-				later = append(later, c)
-			}
+		var recent []Change
+		v.inHistory([]byte(first.Item.Key), func(c Change) bool {
+			recent = append(recent, c)
 			return c.Item.ModRevision > selected
 		})
+		slices.Reverse(recent)
 		found[i].add(first, true)
-		for _, c := range slices.Backward(later) {
-			found[i].add(c, false)
+		for _, c := range append(archived[first.Item.Key], recent...) {
+			if c.Item.ModRevision > selected && (revision == 0 || c.Item.ModRevision <= revision) {
+				found[i].add(c, false)
+			}
 		}
 	}
 	sortByKey(found)

@@ -134,11 +134,12 @@ func BenchmarkCompactDeletion(b *testing.B) {
 	for name, key := range map[string]func(int) []byte{
 		"numbered": func(i int) []byte { return fmt.Appendf(nil, "jobs/%08d", i) },
 		"random":   func(i int) []byte { return fmt.Appendf(nil, "jobs/%x", benchKey(i)) },
+		"folders":  func(i int) []byte { return fmt.Appendf(nil, "jobs/%08d/state", i) },
 	} {
-		b.Run(name, func(b *testing.B) {
+		measure := func(b *testing.B, version uint32, compaction func(revision uint64) []byte) {
 			var deleting, compacting time.Duration
 			for b.Loop() {
-				m := atVersion(b, kvv1.Version4)
+				m := atVersion(b, version)
 				for first := 0; first < count; first += 1000 {
 					var data []byte
 					for i := range 1000 {
@@ -146,7 +147,7 @@ func BenchmarkCompactDeletion(b *testing.B) {
 					}
 					results(b, m, data)
 				}
-				results(b, m, automaticCompaction(m.Revision()))
+				results(b, m, compaction(m.Revision()))
 				m.purge(count)
 				timed := func(command []byte) time.Duration {
 					runtime.GC()
@@ -156,11 +157,14 @@ func BenchmarkCompactDeletion(b *testing.B) {
 				}
 				deleting += timed(must(deleteRange("jobs/", "jobs0")))
 				results(b, m, put("later", "v"))
-				compacting += timed(automaticCompaction(m.Revision()))
+				compacting += timed(compaction(m.Revision()))
 			}
 			b.ReportMetric(deleting.Seconds()*1000/float64(b.N), "cpu-ms-delete")
 			b.ReportMetric(compacting.Seconds()*1000/float64(b.N), "cpu-ms-compact")
 			b.ReportMetric(float64(compacting)/float64(deleting), "compact/delete")
-		})
+		}
+		archive := func(revision uint64) []byte { return must(archiveCommand(revision, defaultArchiveBytes, 0)) }
+		b.Run(name, func(b *testing.B) { measure(b, kvv1.Version4, automaticCompaction) })
+		b.Run(name+"/archive", func(b *testing.B) { measure(b, kvv1.Version6, archive) })
 	}
 }

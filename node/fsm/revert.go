@@ -4,11 +4,12 @@ import kvv1 "kv/proto/kv/v1"
 
 // revert gives a key the value that it had at a revision, or deletes it if it did not exist then.
 func (t *txn) revert(req *kvv1.RevertRequest) (*kvv1.RevertResponse, error) {
-	revision, err := t.state.readable(req.GetRevision())
+	s, key := t.state, KeyRange(string(req.GetKey()))
+	revision, err := s.readableIn(key, req.GetRevision())
 	if err != nil {
 		return nil, err
 	}
-	now, then := t.keys.Get(req.GetKey()), t.state.whileLocked(revision).Get(req.GetKey())
+	now, then := t.keys.Get(req.GetKey()), s.keysIn(key, revision, s.whileLocked).Get(req.GetKey())
 	if then == nil {
 		if now != nil {
 			t.remove(now)
@@ -48,8 +49,18 @@ func (t *txn) leaseForRevert(then, now *Item) (uint64, error) {
 // wasRevoked reports whether the end of an old version's lease has deleted the key, and not a client's write. The
 // version must be one that can be read.
 func (s *state) wasRevoked(old *Item) bool {
-	for it := s.table.newest([]byte(old.Key)); it != old; it = it.older {
-		if it.facts().leaseEnded && it.older.Lease == old.Lease {
+	isRevocation := func(c Change) bool {
+		return c.Item.facts().leaseEnded && c.Prev != nil && c.Prev.Lease == old.Lease
+	}
+	for c := range s.archive.changesFrom(KeyRange(old.Key), old.ModRevision+1) {
+		if isRevocation(c) {
+			return true
+		}
+	}
+	// Members differ in what they still have before the history.
+	first := max(old.ModRevision+1, s.oldest)
+	for it := s.table.newest([]byte(old.Key)); it != nil && it.ModRevision >= first; it = it.older {
+		if isRevocation(it.change()) {
 			return true
 		}
 	}

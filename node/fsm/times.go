@@ -1,8 +1,10 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"math"
+	"slices"
 	"time"
 
 	kvv1 "kv/proto/kv/v1"
@@ -38,14 +40,19 @@ type Span struct {
 	Before Moment
 	// After is the first moment after the time. If there is none, it stands for the next write, and its time is now.
 	After Moment
+	// isGap says that the archive has lost all changes of the revisions between the two.
+	isGap bool
 }
 
 // IsClear reports whether the time stands for one revision, that of Before.
+//
+// In a gap, the store may have been at a later revision. But a range that has changed in the gap has lost that change,
+// so it cannot be read at Before. Any other range was the same during the whole gap.
 func (s Span) IsClear() bool {
-	return s.Before.Revision != 0 && s.Before.Revision+1 == s.After.Revision
+	return s.Before.Revision != 0 && (s.isGap || s.Before.Revision+1 == s.After.Revision)
 }
 
-// SpanOf returns the moments around a time that is not after now. It visits the whole history.
+// SpanOf returns the moments around a time that is not after now. It visits the whole history and the archive.
 //
 // If two writes are out of order, either clock may have been wrong, so neither write bounds the span. There are two
 // exceptions:
@@ -56,9 +63,10 @@ func (s Span) IsClear() bool {
 //   - If one of the writes is in the future or far off, the other is trusted. For example, revisions 7 to 9 were
 //     written at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
 func (v *View) SpanOf(t, now int64) Span {
+	early := v.earlyMoments()
 	span := Span{After: Moment{v.revision + 1, now}}
 	latest := int64(math.MinInt64) // of the earlier writes
-	for m := range v.moments(false) {
+	for m := range v.moments(early, false) {
 		if m.Time <= t && isTrusted(latest, m.Time, isBefore(m.Time, t, drift)) {
 			span.Before = m
 		}
@@ -67,13 +75,16 @@ func (v *View) SpanOf(t, now int64) Span {
 		}
 	}
 	earliest := now // of the later writes
-	for m := range v.moments(true) {
+	for m := range v.moments(early, true) {
 		if m.Time > t && isTrusted(m.Time, earliest, isBefore(t, m.Time, drift)) {
 			span.After = m
 		}
 		if !isBefore(m.Time, t, farOff) {
 			earliest = min(earliest, m.Time)
 		}
+	}
+	if i := slices.Index(early, span.Before); i >= 0 {
+		span.isGap = append(early, v.timed)[i+1] == span.After
 	}
 	return span
 }
@@ -84,27 +95,70 @@ func isTrusted(first, second int64, isDistant bool) bool {
 	return first <= second || (isDistant && !isBefore(second, first, drift))
 }
 
-// moments yields the revisions that have a time and can be read, in their order or backward. A revision that has
-// changed several keys is repeated.
-func (v *View) moments(backward bool) iter.Seq[Moment] {
+// moments yields the early moments and those of the history, in their order or backward, if they have a time. A
+// revision that has changed several keys is repeated.
+func (v *View) moments(early []Moment, backward bool) iter.Seq[Moment] {
 	return func(yield func(Moment) bool) {
 		if v.timed.Time == 0 {
 			return
 		}
 		changes := from(v.changes, v.timed.Revision+1)
-		for i := range len(changes) + 1 {
+		n := len(early) + 1 + len(changes)
+		for i := range n {
 			if backward {
-				i = len(changes) - i
+				i = n - 1 - i
 			}
 			m := v.timed
-			if i > 0 {
-				m = Moment{changes[i-1].item.ModRevision, changes[i-1].item.time}
+			if i < len(early) {
+				m = early[i]
+			} else if i > len(early) {
+				it := changes[i-len(early)-1].item
+				m = Moment{it.ModRevision, it.time}
 			}
 			if m.Time != 0 && !yield(m) {
 				return
 			}
 		}
 	}
+}
+
+// earlyMoments returns one moment for each revision that the archive or the ticks know before that of timed, in their
+// order. A write gives a revision an earlier time than a tick does, so the write counts.
+func (s *summary) earlyMoments() []Moment {
+	first := s.archive.timed
+	if first.Time == 0 {
+		return nil
+	}
+	moments := append(make([]Moment, 0, 1+s.archive.changes+len(s.ticks)), first)
+	for c := range s.archive.changesFrom(Range{}, first.Revision) {
+		moments = append(moments, Moment{c.Item.ModRevision, c.Item.time})
+	}
+	for _, t := range s.ticks.from(first.Revision) {
+		moments = append(moments, t.Moment)
+	}
+	slices.SortStableFunc(moments, func(a, b Moment) int { return cmp.Compare(a.Revision, b.Revision) })
+	moments = slices.CompactFunc(moments, func(a, b Moment) bool { return a.Revision == b.Revision })
+	return slices.DeleteFunc(moments, func(m Moment) bool { return m.Revision >= s.timed.Revision })
+}
+
+// firstMoment returns the first of the early moments from a revision on, or else timed.
+func (s *summary) firstMoment(revision uint64) Moment {
+	if s.archive.timed.Time == 0 {
+		return s.timed
+	}
+	if s.archive.timed.Revision >= revision {
+		return s.archive.timed
+	}
+	first := s.timed
+	for _, r := range s.archive.runs {
+		if later := r.from(revision); len(later) > 0 && later[0].revision < first.Revision {
+			first = Moment{later[0].revision, later[0].Item.time}
+		}
+	}
+	if later := s.ticks.from(revision); len(later) > 0 && later[0].Revision < first.Revision {
+		first = later[0].Moment
+	}
+	return first
 }
 
 // isBefore reports whether a is before b by more than a margin. It does not overflow.

@@ -63,6 +63,26 @@ func (ts tombstones) within(r Range) tombstones {
 	return ts[:sort.Search(len(ts), func(i int) bool { return !r.below(ts[i].key) })]
 }
 
+// from returns the tombstones whose last deletion is at or after a revision.
+func (ts tombstones) from(revision uint64) tombstones {
+	return slices.DeleteFunc(slices.Clone(ts), func(t tombstone) bool { return t.deleted < revision })
+}
+
+// canAppend reports whether a tombstone comes after all others.
+func (ts tombstones) canAppend(t tombstone) bool {
+	n := len(ts)
+	return n == 0 || (ts[n-1].key < t.key && !ts[n-1].covers(t.key))
+}
+
+// plus returns the tombstones with some more of single keys, in at most limit bytes.
+func (ts tombstones) plus(added tombstones, limit int) tombstones {
+	if len(added) == 0 {
+		return ts
+	}
+	all := ts.merge(added, make(tombstones, len(ts)+len(added)))
+	return slices.Clone(branch{all, all.bytes()}.shrink(all[:0], limit))
+}
+
 // with returns the tombstones that also cover the deletions among changes, in at most limit bytes.
 //
 // It takes buryAtOnce changes in each step. All steps work in the same two arrays: after a large deletion, new arrays

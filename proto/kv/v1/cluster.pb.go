@@ -246,9 +246,10 @@ type StatusResponse struct {
 	LiveBytes uint64     `protobuf:"varint,9,opt,name=live_bytes,json=liveBytes,proto3" json:"live_bytes,omitempty"`
 	UptimeMs  uint64     `protobuf:"varint,10,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
 	Freshness *Freshness `protobuf:"bytes,11,opt,name=freshness,proto3" json:"freshness,omitempty"`
-	// The oldest revision whose changes are kept.
+	// The oldest revision whose changes are in the history, which serves watches. Reads also use the archive, which has
+	// older changes.
 	OldestRevision uint64 `protobuf:"varint,12,opt,name=oldest_revision,json=oldestRevision,proto3" json:"oldest_revision,omitempty"`
-	// Number of changes in the history, and size of the versions that only the history keeps, in bytes.
+	// Number of changes in the history, and size of the versions that only the history and the archive keep, in bytes.
 	HistoryChanges uint64 `protobuf:"varint,13,opt,name=history_changes,json=historyChanges,proto3" json:"history_changes,omitempty"`
 	HistoryBytes   uint64 `protobuf:"varint,14,opt,name=history_bytes,json=historyBytes,proto3" json:"history_bytes,omitempty"`
 	// Limit of live_bytes; 0 while no leader has set it.
@@ -292,15 +293,18 @@ type StatusResponse struct {
 	// How long a recent sync of its log or vote took, if that was at least 500 ms; otherwise 0, and before kv 0.7.0.
 	// A sync is recent if it is the last one, or has ended within the last 3 s.
 	SlowSyncMs uint64 `protobuf:"varint,43,opt,name=slow_sync_ms,json=slowSyncMs,proto3" json:"slow_sync_ms,omitempty"`
-	// Limits of history_changes and history_bytes that apply while this member leads; 0 before kv 0.10.4.
+	// Limits of the history without the archive, which apply while this member leads; 0 before kv 0.10.4.
 	MaxHistoryChanges uint64 `protobuf:"varint,44,opt,name=max_history_changes,json=maxHistoryChanges,proto3" json:"max_history_changes,omitempty"`
 	MaxHistoryBytes   uint64 `protobuf:"varint,45,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
 	// The name of the member of the cluster wanted_by that has called last, and how long ago that was. The name is only
 	// what the caller says. It is "" if the call has ended in the TLS handshake, and before kv 0.10.4.
 	WantedByMember    string `protobuf:"bytes,46,opt,name=wanted_by_member,json=wantedByMember,proto3" json:"wanted_by_member,omitempty"`
 	WantedBySilenceMs uint64 `protobuf:"varint,47,opt,name=wanted_by_silence_ms,json=wantedBySilenceMs,proto3" json:"wanted_by_silence_ms,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Unix time since which all keys can be read. A quiet folder may reach further back. 0 if no time is recorded, and
+	// before kv 0.12.0.
+	HistorySinceMs int64 `protobuf:"varint,48,opt,name=history_since_ms,json=historySinceMs,proto3" json:"history_since_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -595,6 +599,13 @@ func (x *StatusResponse) GetWantedByMember() string {
 func (x *StatusResponse) GetWantedBySilenceMs() uint64 {
 	if x != nil {
 		return x.WantedBySilenceMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetHistorySinceMs() int64 {
+	if x != nil {
+		return x.HistorySinceMs
 	}
 	return 0
 }
@@ -3274,7 +3285,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
 	"checkPeers\x12\x1f\n" +
 	"\vcheck_links\x18\x04 \x03(\tR\n" +
-	"checkLinks\"\xc2\v\n" +
+	"checkLinks\"\xec\v\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -3318,7 +3329,8 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x13max_history_changes\x18, \x01(\x04R\x11maxHistoryChanges\x12*\n" +
 	"\x11max_history_bytes\x18- \x01(\x04R\x0fmaxHistoryBytes\x12(\n" +
 	"\x10wanted_by_member\x18. \x01(\tR\x0ewantedByMember\x12/\n" +
-	"\x14wanted_by_silence_ms\x18/ \x01(\x04R\x11wantedBySilenceMs\"x\n" +
+	"\x14wanted_by_silence_ms\x18/ \x01(\x04R\x11wantedBySilenceMs\x12(\n" +
+	"\x10history_since_ms\x180 \x01(\x03R\x0ehistorySinceMs\"x\n" +
 	"\fOtherCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +

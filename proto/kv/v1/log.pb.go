@@ -96,6 +96,8 @@ type Command struct {
 	//	*Command_RedeemToken
 	//	*Command_CheckpointLeases
 	//	*Command_SetHistoryLimits
+	//	*Command_Archive
+	//	*Command_Tick
 	Op isCommand_Op `protobuf_oneof:"op"`
 	// ID of the user who sent the request; 0 for a member, and in an open cluster. Each user has
 	// separate sessions, and owns the leases that the user grants.
@@ -322,6 +324,24 @@ func (x *Command) GetSetHistoryLimits() *HistoryLimits {
 	return nil
 }
 
+func (x *Command) GetArchive() *ArchiveCommand {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Archive); ok {
+			return x.Archive
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetTick() *TickCommand {
+	if x != nil {
+		if x, ok := x.Op.(*Command_Tick); ok {
+			return x.Tick
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetUser() uint64 {
 	if x != nil {
 		return x.User
@@ -439,6 +459,14 @@ type Command_SetHistoryLimits struct {
 	SetHistoryLimits *HistoryLimits `protobuf:"bytes,22,opt,name=set_history_limits,json=setHistoryLimits,proto3,oneof"`
 }
 
+type Command_Archive struct {
+	Archive *ArchiveCommand `protobuf:"bytes,25,opt,name=archive,proto3,oneof"`
+}
+
+type Command_Tick struct {
+	Tick *TickCommand `protobuf:"bytes,26,opt,name=tick,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Op() {}
 
 func (*Command_Delete) isCommand_Op() {}
@@ -476,6 +504,10 @@ func (*Command_RedeemToken) isCommand_Op() {}
 func (*Command_CheckpointLeases) isCommand_Op() {}
 
 func (*Command_SetHistoryLimits) isCommand_Op() {}
+
+func (*Command_Archive) isCommand_Op() {}
+
+func (*Command_Tick) isCommand_Op() {}
 
 // SetQuotaCommand sets the maximum size of all keys and values. It is in the log because
 // members with different limits would come to different states.
@@ -762,6 +794,117 @@ func (x *HistoryLimits) GetAgeMs() uint64 {
 	return 0
 }
 
+// ArchiveCommand is the leader's automatic compaction from cluster version 6. It moves changes from the history to the
+// archive, and keeps the archive within its limits.
+type ArchiveCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The history begins at this revision from now on, unless it begins later.
+	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The size of the archive. It is in the log because its default depends on the memory of the leader.
+	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The changes up to this revision are too old, for the history and for the archive.
+	ExpiredRevision uint64 `protobuf:"varint,3,opt,name=expired_revision,json=expiredRevision,proto3" json:"expired_revision,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *ArchiveCommand) Reset() {
+	*x = ArchiveCommand{}
+	mi := &file_kv_v1_log_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ArchiveCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ArchiveCommand) ProtoMessage() {}
+
+func (x *ArchiveCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ArchiveCommand.ProtoReflect.Descriptor instead.
+func (*ArchiveCommand) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ArchiveCommand) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *ArchiveCommand) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *ArchiveCommand) GetExpiredRevision() uint64 {
+	if x != nil {
+		return x.ExpiredRevision
+	}
+	return 0
+}
+
+// TickCommand makes all revisions older. From cluster version 6.
+type TickCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How long the leader has led since its last tick, by its monotonic clock.
+	ElapsedMs     uint64 `protobuf:"varint,1,opt,name=elapsed_ms,json=elapsedMs,proto3" json:"elapsed_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TickCommand) Reset() {
+	*x = TickCommand{}
+	mi := &file_kv_v1_log_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TickCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TickCommand) ProtoMessage() {}
+
+func (x *TickCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TickCommand.ProtoReflect.Descriptor instead.
+func (*TickCommand) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *TickCommand) GetElapsedMs() uint64 {
+	if x != nil {
+		return x.ElapsedMs
+	}
+	return 0
+}
+
 // CheckpointLeasesCommand records how much time leases have left, for the next leader. From cluster
 // version 3.
 type CheckpointLeasesCommand struct {
@@ -773,7 +916,7 @@ type CheckpointLeasesCommand struct {
 
 func (x *CheckpointLeasesCommand) Reset() {
 	*x = CheckpointLeasesCommand{}
-	mi := &file_kv_v1_log_proto_msgTypes[7]
+	mi := &file_kv_v1_log_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -785,7 +928,7 @@ func (x *CheckpointLeasesCommand) String() string {
 func (*CheckpointLeasesCommand) ProtoMessage() {}
 
 func (x *CheckpointLeasesCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[7]
+	mi := &file_kv_v1_log_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -798,7 +941,7 @@ func (x *CheckpointLeasesCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointLeasesCommand.ProtoReflect.Descriptor instead.
 func (*CheckpointLeasesCommand) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CheckpointLeasesCommand) GetCheckpoints() []*LeaseCheckpoint {
@@ -821,7 +964,7 @@ type LeaseCheckpoint struct {
 
 func (x *LeaseCheckpoint) Reset() {
 	*x = LeaseCheckpoint{}
-	mi := &file_kv_v1_log_proto_msgTypes[8]
+	mi := &file_kv_v1_log_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -833,7 +976,7 @@ func (x *LeaseCheckpoint) String() string {
 func (*LeaseCheckpoint) ProtoMessage() {}
 
 func (x *LeaseCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[8]
+	mi := &file_kv_v1_log_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -846,7 +989,7 @@ func (x *LeaseCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseCheckpoint.ProtoReflect.Descriptor instead.
 func (*LeaseCheckpoint) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LeaseCheckpoint) GetGrant() uint64 {
@@ -873,7 +1016,7 @@ type TermMarkerCommand struct {
 
 func (x *TermMarkerCommand) Reset() {
 	*x = TermMarkerCommand{}
-	mi := &file_kv_v1_log_proto_msgTypes[9]
+	mi := &file_kv_v1_log_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +1028,7 @@ func (x *TermMarkerCommand) String() string {
 func (*TermMarkerCommand) ProtoMessage() {}
 
 func (x *TermMarkerCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[9]
+	mi := &file_kv_v1_log_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +1041,7 @@ func (x *TermMarkerCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TermMarkerCommand.ProtoReflect.Descriptor instead.
 func (*TermMarkerCommand) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{11}
 }
 
 // Member is one row of the replicated member table.
@@ -924,7 +1067,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_v1_log_proto_msgTypes[10]
+	mi := &file_kv_v1_log_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -936,7 +1079,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[10]
+	mi := &file_kv_v1_log_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -949,7 +1092,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{10}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Member) GetName() string {
@@ -1011,7 +1154,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_kv_v1_log_proto_msgTypes[11]
+	mi := &file_kv_v1_log_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1023,7 +1166,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[11]
+	mi := &file_kv_v1_log_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1036,7 +1179,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{11}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *User) GetName() string {
@@ -1088,7 +1231,7 @@ type Grants struct {
 
 func (x *Grants) Reset() {
 	*x = Grants{}
-	mi := &file_kv_v1_log_proto_msgTypes[12]
+	mi := &file_kv_v1_log_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1100,7 +1243,7 @@ func (x *Grants) String() string {
 func (*Grants) ProtoMessage() {}
 
 func (x *Grants) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[12]
+	mi := &file_kv_v1_log_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1113,7 +1256,7 @@ func (x *Grants) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grants.ProtoReflect.Descriptor instead.
 func (*Grants) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{12}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Grants) GetRead() [][]byte {
@@ -1156,7 +1299,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_kv_v1_log_proto_msgTypes[13]
+	mi := &file_kv_v1_log_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1311,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[13]
+	mi := &file_kv_v1_log_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1324,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{13}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Token) GetHash() []byte {
@@ -1229,7 +1372,7 @@ type SetGrantsCommand struct {
 
 func (x *SetGrantsCommand) Reset() {
 	*x = SetGrantsCommand{}
-	mi := &file_kv_v1_log_proto_msgTypes[14]
+	mi := &file_kv_v1_log_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1241,7 +1384,7 @@ func (x *SetGrantsCommand) String() string {
 func (*SetGrantsCommand) ProtoMessage() {}
 
 func (x *SetGrantsCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[14]
+	mi := &file_kv_v1_log_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1254,7 +1397,7 @@ func (x *SetGrantsCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetGrantsCommand.ProtoReflect.Descriptor instead.
 func (*SetGrantsCommand) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{14}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetGrantsCommand) GetName() string {
@@ -1280,7 +1423,7 @@ type RemoveUserCommand struct {
 
 func (x *RemoveUserCommand) Reset() {
 	*x = RemoveUserCommand{}
-	mi := &file_kv_v1_log_proto_msgTypes[15]
+	mi := &file_kv_v1_log_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1292,7 +1435,7 @@ func (x *RemoveUserCommand) String() string {
 func (*RemoveUserCommand) ProtoMessage() {}
 
 func (x *RemoveUserCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[15]
+	mi := &file_kv_v1_log_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1305,7 +1448,7 @@ func (x *RemoveUserCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveUserCommand.ProtoReflect.Descriptor instead.
 func (*RemoveUserCommand) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{15}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RemoveUserCommand) GetName() string {
@@ -1326,7 +1469,7 @@ type AddTokenCommand struct {
 
 func (x *AddTokenCommand) Reset() {
 	*x = AddTokenCommand{}
-	mi := &file_kv_v1_log_proto_msgTypes[16]
+	mi := &file_kv_v1_log_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1481,7 @@ func (x *AddTokenCommand) String() string {
 func (*AddTokenCommand) ProtoMessage() {}
 
 func (x *AddTokenCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[16]
+	mi := &file_kv_v1_log_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1494,7 @@ func (x *AddTokenCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTokenCommand.ProtoReflect.Descriptor instead.
 func (*AddTokenCommand) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{16}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AddTokenCommand) GetToken() *Token {
@@ -1381,7 +1524,7 @@ type RedeemTokenCommand struct {
 
 func (x *RedeemTokenCommand) Reset() {
 	*x = RedeemTokenCommand{}
-	mi := &file_kv_v1_log_proto_msgTypes[17]
+	mi := &file_kv_v1_log_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1393,7 +1536,7 @@ func (x *RedeemTokenCommand) String() string {
 func (*RedeemTokenCommand) ProtoMessage() {}
 
 func (x *RedeemTokenCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_log_proto_msgTypes[17]
+	mi := &file_kv_v1_log_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1406,7 +1549,7 @@ func (x *RedeemTokenCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedeemTokenCommand.ProtoReflect.Descriptor instead.
 func (*RedeemTokenCommand) Descriptor() ([]byte, []int) {
-	return file_kv_v1_log_proto_rawDescGZIP(), []int{17}
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RedeemTokenCommand) GetHash() []byte {
@@ -1436,7 +1579,8 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"\x0fkv/v1/log.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"3\n" +
 	"\x05Batch\x12*\n" +
-	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\xe4\t\n" +
+	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\xc1\n" +
+	"\n" +
 	"\aCommand\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.kv.v1.PutRequestH\x00R\x03put\x12.\n" +
 	"\x06delete\x18\x02 \x01(\v2\x14.kv.v1.DeleteRequestH\x00R\x06delete\x12%\n" +
@@ -1463,7 +1607,9 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\tadd_token\x18\x13 \x01(\v2\x16.kv.v1.AddTokenCommandH\x00R\baddToken\x12>\n" +
 	"\fredeem_token\x18\x14 \x01(\v2\x19.kv.v1.RedeemTokenCommandH\x00R\vredeemToken\x12M\n" +
 	"\x11checkpoint_leases\x18\x15 \x01(\v2\x1e.kv.v1.CheckpointLeasesCommandH\x00R\x10checkpointLeases\x12D\n" +
-	"\x12set_history_limits\x18\x16 \x01(\v2\x14.kv.v1.HistoryLimitsH\x00R\x10setHistoryLimits\x12\x12\n" +
+	"\x12set_history_limits\x18\x16 \x01(\v2\x14.kv.v1.HistoryLimitsH\x00R\x10setHistoryLimits\x121\n" +
+	"\aarchive\x18\x19 \x01(\v2\x15.kv.v1.ArchiveCommandH\x00R\aarchive\x12(\n" +
+	"\x04tick\x18\x1a \x01(\v2\x12.kv.v1.TickCommandH\x00R\x04tick\x12\x12\n" +
 	"\x04user\x18\r \x01(\x06R\x04user\x12&\n" +
 	"\x0fown_leases_only\x18\x0e \x01(\bR\rownLeasesOnly\x12#\n" +
 	"\rexpired_grant\x18\x0f \x01(\x04R\fexpiredGrant\x12\x1c\n" +
@@ -1486,7 +1632,14 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\rHistoryLimits\x12\x18\n" +
 	"\achanges\x18\x01 \x01(\x04R\achanges\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x15\n" +
-	"\x06age_ms\x18\x03 \x01(\x04R\x05ageMs\"S\n" +
+	"\x06age_ms\x18\x03 \x01(\x04R\x05ageMs\"m\n" +
+	"\x0eArchiveCommand\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12)\n" +
+	"\x10expired_revision\x18\x03 \x01(\x04R\x0fexpiredRevision\",\n" +
+	"\vTickCommand\x12\x1d\n" +
+	"\n" +
+	"elapsed_ms\x18\x01 \x01(\x04R\telapsedMs\"S\n" +
 	"\x17CheckpointLeasesCommand\x128\n" +
 	"\vcheckpoints\x18\x01 \x03(\v2\x16.kv.v1.LeaseCheckpointR\vcheckpoints\"J\n" +
 	"\x0fLeaseCheckpoint\x12\x14\n" +
@@ -1543,7 +1696,7 @@ func file_kv_v1_log_proto_rawDescGZIP() []byte {
 	return file_kv_v1_log_proto_rawDescData
 }
 
-var file_kv_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_kv_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_kv_v1_log_proto_goTypes = []any{
 	(*Batch)(nil),                   // 0: kv.v1.Batch
 	(*Command)(nil),                 // 1: kv.v1.Command
@@ -1552,56 +1705,60 @@ var file_kv_v1_log_proto_goTypes = []any{
 	(*RemoveMemberCommand)(nil),     // 4: kv.v1.RemoveMemberCommand
 	(*SetClusterCommand)(nil),       // 5: kv.v1.SetClusterCommand
 	(*HistoryLimits)(nil),           // 6: kv.v1.HistoryLimits
-	(*CheckpointLeasesCommand)(nil), // 7: kv.v1.CheckpointLeasesCommand
-	(*LeaseCheckpoint)(nil),         // 8: kv.v1.LeaseCheckpoint
-	(*TermMarkerCommand)(nil),       // 9: kv.v1.TermMarkerCommand
-	(*Member)(nil),                  // 10: kv.v1.Member
-	(*User)(nil),                    // 11: kv.v1.User
-	(*Grants)(nil),                  // 12: kv.v1.Grants
-	(*Token)(nil),                   // 13: kv.v1.Token
-	(*SetGrantsCommand)(nil),        // 14: kv.v1.SetGrantsCommand
-	(*RemoveUserCommand)(nil),       // 15: kv.v1.RemoveUserCommand
-	(*AddTokenCommand)(nil),         // 16: kv.v1.AddTokenCommand
-	(*RedeemTokenCommand)(nil),      // 17: kv.v1.RedeemTokenCommand
-	(*PutRequest)(nil),              // 18: kv.v1.PutRequest
-	(*DeleteRequest)(nil),           // 19: kv.v1.DeleteRequest
-	(*TxnRequest)(nil),              // 20: kv.v1.TxnRequest
-	(*RevertRequest)(nil),           // 21: kv.v1.RevertRequest
-	(*CompactRequest)(nil),          // 22: kv.v1.CompactRequest
-	(*GrantLeaseRequest)(nil),       // 23: kv.v1.GrantLeaseRequest
-	(*RevokeLeaseRequest)(nil),      // 24: kv.v1.RevokeLeaseRequest
+	(*ArchiveCommand)(nil),          // 7: kv.v1.ArchiveCommand
+	(*TickCommand)(nil),             // 8: kv.v1.TickCommand
+	(*CheckpointLeasesCommand)(nil), // 9: kv.v1.CheckpointLeasesCommand
+	(*LeaseCheckpoint)(nil),         // 10: kv.v1.LeaseCheckpoint
+	(*TermMarkerCommand)(nil),       // 11: kv.v1.TermMarkerCommand
+	(*Member)(nil),                  // 12: kv.v1.Member
+	(*User)(nil),                    // 13: kv.v1.User
+	(*Grants)(nil),                  // 14: kv.v1.Grants
+	(*Token)(nil),                   // 15: kv.v1.Token
+	(*SetGrantsCommand)(nil),        // 16: kv.v1.SetGrantsCommand
+	(*RemoveUserCommand)(nil),       // 17: kv.v1.RemoveUserCommand
+	(*AddTokenCommand)(nil),         // 18: kv.v1.AddTokenCommand
+	(*RedeemTokenCommand)(nil),      // 19: kv.v1.RedeemTokenCommand
+	(*PutRequest)(nil),              // 20: kv.v1.PutRequest
+	(*DeleteRequest)(nil),           // 21: kv.v1.DeleteRequest
+	(*TxnRequest)(nil),              // 22: kv.v1.TxnRequest
+	(*RevertRequest)(nil),           // 23: kv.v1.RevertRequest
+	(*CompactRequest)(nil),          // 24: kv.v1.CompactRequest
+	(*GrantLeaseRequest)(nil),       // 25: kv.v1.GrantLeaseRequest
+	(*RevokeLeaseRequest)(nil),      // 26: kv.v1.RevokeLeaseRequest
 }
 var file_kv_v1_log_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.Batch.commands:type_name -> kv.v1.Command
-	18, // 1: kv.v1.Command.put:type_name -> kv.v1.PutRequest
-	19, // 2: kv.v1.Command.delete:type_name -> kv.v1.DeleteRequest
-	20, // 3: kv.v1.Command.txn:type_name -> kv.v1.TxnRequest
-	21, // 4: kv.v1.Command.revert:type_name -> kv.v1.RevertRequest
-	22, // 5: kv.v1.Command.compact:type_name -> kv.v1.CompactRequest
-	23, // 6: kv.v1.Command.grant_lease:type_name -> kv.v1.GrantLeaseRequest
-	24, // 7: kv.v1.Command.revoke_lease:type_name -> kv.v1.RevokeLeaseRequest
+	20, // 1: kv.v1.Command.put:type_name -> kv.v1.PutRequest
+	21, // 2: kv.v1.Command.delete:type_name -> kv.v1.DeleteRequest
+	22, // 3: kv.v1.Command.txn:type_name -> kv.v1.TxnRequest
+	23, // 4: kv.v1.Command.revert:type_name -> kv.v1.RevertRequest
+	24, // 5: kv.v1.Command.compact:type_name -> kv.v1.CompactRequest
+	25, // 6: kv.v1.Command.grant_lease:type_name -> kv.v1.GrantLeaseRequest
+	26, // 7: kv.v1.Command.revoke_lease:type_name -> kv.v1.RevokeLeaseRequest
 	2,  // 8: kv.v1.Command.set_quota:type_name -> kv.v1.SetQuotaCommand
 	3,  // 9: kv.v1.Command.set_member:type_name -> kv.v1.SetMemberCommand
 	4,  // 10: kv.v1.Command.remove_member:type_name -> kv.v1.RemoveMemberCommand
 	5,  // 11: kv.v1.Command.set_cluster:type_name -> kv.v1.SetClusterCommand
-	9,  // 12: kv.v1.Command.term_marker:type_name -> kv.v1.TermMarkerCommand
-	11, // 13: kv.v1.Command.add_user:type_name -> kv.v1.User
-	14, // 14: kv.v1.Command.set_grants:type_name -> kv.v1.SetGrantsCommand
-	15, // 15: kv.v1.Command.remove_user:type_name -> kv.v1.RemoveUserCommand
-	16, // 16: kv.v1.Command.add_token:type_name -> kv.v1.AddTokenCommand
-	17, // 17: kv.v1.Command.redeem_token:type_name -> kv.v1.RedeemTokenCommand
-	7,  // 18: kv.v1.Command.checkpoint_leases:type_name -> kv.v1.CheckpointLeasesCommand
+	11, // 12: kv.v1.Command.term_marker:type_name -> kv.v1.TermMarkerCommand
+	13, // 13: kv.v1.Command.add_user:type_name -> kv.v1.User
+	16, // 14: kv.v1.Command.set_grants:type_name -> kv.v1.SetGrantsCommand
+	17, // 15: kv.v1.Command.remove_user:type_name -> kv.v1.RemoveUserCommand
+	18, // 16: kv.v1.Command.add_token:type_name -> kv.v1.AddTokenCommand
+	19, // 17: kv.v1.Command.redeem_token:type_name -> kv.v1.RedeemTokenCommand
+	9,  // 18: kv.v1.Command.checkpoint_leases:type_name -> kv.v1.CheckpointLeasesCommand
 	6,  // 19: kv.v1.Command.set_history_limits:type_name -> kv.v1.HistoryLimits
-	10, // 20: kv.v1.SetMemberCommand.member:type_name -> kv.v1.Member
-	8,  // 21: kv.v1.CheckpointLeasesCommand.checkpoints:type_name -> kv.v1.LeaseCheckpoint
-	12, // 22: kv.v1.User.grants:type_name -> kv.v1.Grants
-	12, // 23: kv.v1.SetGrantsCommand.grants:type_name -> kv.v1.Grants
-	13, // 24: kv.v1.AddTokenCommand.token:type_name -> kv.v1.Token
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	7,  // 20: kv.v1.Command.archive:type_name -> kv.v1.ArchiveCommand
+	8,  // 21: kv.v1.Command.tick:type_name -> kv.v1.TickCommand
+	12, // 22: kv.v1.SetMemberCommand.member:type_name -> kv.v1.Member
+	10, // 23: kv.v1.CheckpointLeasesCommand.checkpoints:type_name -> kv.v1.LeaseCheckpoint
+	14, // 24: kv.v1.User.grants:type_name -> kv.v1.Grants
+	14, // 25: kv.v1.SetGrantsCommand.grants:type_name -> kv.v1.Grants
+	15, // 26: kv.v1.AddTokenCommand.token:type_name -> kv.v1.Token
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_log_proto_init() }
@@ -1630,6 +1787,8 @@ func file_kv_v1_log_proto_init() {
 		(*Command_RedeemToken)(nil),
 		(*Command_CheckpointLeases)(nil),
 		(*Command_SetHistoryLimits)(nil),
+		(*Command_Archive)(nil),
+		(*Command_Tick)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -1637,7 +1796,7 @@ func file_kv_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_log_proto_rawDesc), len(file_kv_v1_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -25,8 +25,9 @@ const (
 
 // SnapshotRecord is one record of a snapshot. They are in this order: the state; members by name;
 // users by name; removed users, the oldest removal first; tokens by hash;
-// leases by ID; sessions, the least recently used first; tombstones by key; the keys as they were right before the
-// oldest revision, in their order; the versions that changes since then have made, in the order of
+// leases by ID; sessions, the least recently used first; tombstones by key; ticks by revision; the losses of the
+// archive by folder; the keys as they were right before the oldest revision, in their order; the archived changes by
+// folder and revision, both descending; the versions that changes since the oldest revision have made, in the order of
 // the changes; the trailer.
 type SnapshotRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -42,6 +43,9 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Token
 	//	*SnapshotRecord_Tombstone
 	//	*SnapshotRecord_RemovedUser
+	//	*SnapshotRecord_Tick
+	//	*SnapshotRecord_Loss
+	//	*SnapshotRecord_Archived
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -174,6 +178,33 @@ func (x *SnapshotRecord) GetRemovedUser() *User {
 	return nil
 }
 
+func (x *SnapshotRecord) GetTick() *SnapshotTick {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Tick); ok {
+			return x.Tick
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetLoss() *SnapshotTombstone {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Loss); ok {
+			return x.Loss
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetArchived() *SnapshotArchived {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Archived); ok {
+			return x.Archived
+		}
+	}
+	return nil
+}
+
 type isSnapshotRecord_Record interface {
 	isSnapshotRecord_Record()
 }
@@ -220,6 +251,20 @@ type SnapshotRecord_RemovedUser struct {
 	RemovedUser *User `protobuf:"bytes,10,opt,name=removed_user,json=removedUser,proto3,oneof"`
 }
 
+type SnapshotRecord_Tick struct {
+	Tick *SnapshotTick `protobuf:"bytes,11,opt,name=tick,proto3,oneof"`
+}
+
+type SnapshotRecord_Loss struct {
+	// The key is a folder, and delete_revision is the last revision of which the archive has lost a change in that
+	// folder. From format 9.
+	Loss *SnapshotTombstone `protobuf:"bytes,12,opt,name=loss,proto3,oneof"`
+}
+
+type SnapshotRecord_Archived struct {
+	Archived *SnapshotArchived `protobuf:"bytes,13,opt,name=archived,proto3,oneof"`
+}
+
 func (*SnapshotRecord_State) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Member) isSnapshotRecord_Record() {}
@@ -239,6 +284,12 @@ func (*SnapshotRecord_Token) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_Tombstone) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_RemovedUser) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Tick) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Loss) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Archived) isSnapshotRecord_Record() {}
 
 // SnapshotState is the part of the state that is not a list.
 type SnapshotState struct {
@@ -269,8 +320,12 @@ type SnapshotState struct {
 	// nanoseconds. From format 8.
 	TimedRevision uint64 `protobuf:"varint,16,opt,name=timed_revision,json=timedRevision,proto3" json:"timed_revision,omitempty"`
 	TimedAt       int64  `protobuf:"fixed64,17,opt,name=timed_at,json=timedAt,proto3" json:"timed_at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// What oldest_revision, timed_revision and timed_at are for the archive; 0 if there is no archive. From format 9.
+	ArchiveOldestRevision uint64 `protobuf:"varint,18,opt,name=archive_oldest_revision,json=archiveOldestRevision,proto3" json:"archive_oldest_revision,omitempty"`
+	ArchiveTimedRevision  uint64 `protobuf:"varint,19,opt,name=archive_timed_revision,json=archiveTimedRevision,proto3" json:"archive_timed_revision,omitempty"`
+	ArchiveTimedAt        int64  `protobuf:"fixed64,20,opt,name=archive_timed_at,json=archiveTimedAt,proto3" json:"archive_timed_at,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *SnapshotState) Reset() {
@@ -422,6 +477,163 @@ func (x *SnapshotState) GetTimedAt() int64 {
 	return 0
 }
 
+func (x *SnapshotState) GetArchiveOldestRevision() uint64 {
+	if x != nil {
+		return x.ArchiveOldestRevision
+	}
+	return 0
+}
+
+func (x *SnapshotState) GetArchiveTimedRevision() uint64 {
+	if x != nil {
+		return x.ArchiveTimedRevision
+	}
+	return 0
+}
+
+func (x *SnapshotState) GetArchiveTimedAt() int64 {
+	if x != nil {
+		return x.ArchiveTimedAt
+	}
+	return 0
+}
+
+// SnapshotTick is the first tick at which the store had a revision. From format 9.
+type SnapshotTick struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The time of its log entry, as Unix time in nanoseconds.
+	Time int64 `protobuf:"fixed64,2,opt,name=time,proto3" json:"time,omitempty"`
+	// The sum of all later ticks.
+	AgeMs         uint64 `protobuf:"varint,3,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotTick) Reset() {
+	*x = SnapshotTick{}
+	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotTick) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotTick) ProtoMessage() {}
+
+func (x *SnapshotTick) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotTick.ProtoReflect.Descriptor instead.
+func (*SnapshotTick) Descriptor() ([]byte, []int) {
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SnapshotTick) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *SnapshotTick) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *SnapshotTick) GetAgeMs() uint64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+// SnapshotArchived is a change in the archive. The version that a put has made is in an earlier record: it is an item,
+// or the prev of the key's next change. From format 9.
+type SnapshotArchived struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The version that the change has replaced, without its key. Absent if the key did not exist.
+	Prev *KeyValue `protobuf:"bytes,2,opt,name=prev,proto3" json:"prev,omitempty"`
+	// The deletion, without its key. Absent for a put.
+	Deletion *KeyValue `protobuf:"bytes,3,opt,name=deletion,proto3" json:"deletion,omitempty"`
+	// The number of all changes that the revision has made.
+	Siblings      uint32 `protobuf:"varint,4,opt,name=siblings,proto3" json:"siblings,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotArchived) Reset() {
+	*x = SnapshotArchived{}
+	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotArchived) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotArchived) ProtoMessage() {}
+
+func (x *SnapshotArchived) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotArchived.ProtoReflect.Descriptor instead.
+func (*SnapshotArchived) Descriptor() ([]byte, []int) {
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SnapshotArchived) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *SnapshotArchived) GetPrev() *KeyValue {
+	if x != nil {
+		return x.Prev
+	}
+	return nil
+}
+
+func (x *SnapshotArchived) GetDeletion() *KeyValue {
+	if x != nil {
+		return x.Deletion
+	}
+	return nil
+}
+
+func (x *SnapshotArchived) GetSiblings() uint32 {
+	if x != nil {
+		return x.Siblings
+	}
+	return 0
+}
+
 // SnapshotTombstone is what an automatic compaction has left of deleted keys. From format 7.
 type SnapshotTombstone struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -437,7 +649,7 @@ type SnapshotTombstone struct {
 
 func (x *SnapshotTombstone) Reset() {
 	*x = SnapshotTombstone{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +661,7 @@ func (x *SnapshotTombstone) String() string {
 func (*SnapshotTombstone) ProtoMessage() {}
 
 func (x *SnapshotTombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +674,7 @@ func (x *SnapshotTombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTombstone.ProtoReflect.Descriptor instead.
 func (*SnapshotTombstone) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{2}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SnapshotTombstone) GetKey() []byte {
@@ -512,7 +724,7 @@ type SnapshotLease struct {
 
 func (x *SnapshotLease) Reset() {
 	*x = SnapshotLease{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -524,7 +736,7 @@ func (x *SnapshotLease) String() string {
 func (*SnapshotLease) ProtoMessage() {}
 
 func (x *SnapshotLease) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -537,7 +749,7 @@ func (x *SnapshotLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotLease.ProtoReflect.Descriptor instead.
 func (*SnapshotLease) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SnapshotLease) GetLease() uint64 {
@@ -605,7 +817,7 @@ type SnapshotSession struct {
 
 func (x *SnapshotSession) Reset() {
 	*x = SnapshotSession{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -617,7 +829,7 @@ func (x *SnapshotSession) String() string {
 func (*SnapshotSession) ProtoMessage() {}
 
 func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -630,7 +842,7 @@ func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSession.ProtoReflect.Descriptor instead.
 func (*SnapshotSession) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SnapshotSession) GetSession() uint64 {
@@ -695,7 +907,7 @@ type SessionResult struct {
 
 func (x *SessionResult) Reset() {
 	*x = SessionResult{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -707,7 +919,7 @@ func (x *SessionResult) String() string {
 func (*SessionResult) ProtoMessage() {}
 
 func (x *SessionResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -720,7 +932,7 @@ func (x *SessionResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResult.ProtoReflect.Descriptor instead.
 func (*SessionResult) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SessionResult) GetSequence() uint64 {
@@ -878,7 +1090,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -890,7 +1102,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -903,7 +1115,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -917,7 +1129,7 @@ var File_kv_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xe3\x03\n" +
+	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xf5\x04\n" +
 	"\x0eSnapshotRecord\x12,\n" +
 	"\x05state\x18\x01 \x01(\v2\x14.kv.v1.SnapshotStateH\x00R\x05state\x12'\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberH\x00R\x06member\x12%\n" +
@@ -929,8 +1141,11 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05token\x128\n" +
 	"\ttombstone\x18\t \x01(\v2\x18.kv.v1.SnapshotTombstoneH\x00R\ttombstone\x120\n" +
 	"\fremoved_user\x18\n" +
-	" \x01(\v2\v.kv.v1.UserH\x00R\vremovedUserB\b\n" +
-	"\x06record\"\xfc\x04\n" +
+	" \x01(\v2\v.kv.v1.UserH\x00R\vremovedUser\x12)\n" +
+	"\x04tick\x18\v \x01(\v2\x13.kv.v1.SnapshotTickH\x00R\x04tick\x12.\n" +
+	"\x04loss\x18\f \x01(\v2\x18.kv.v1.SnapshotTombstoneH\x00R\x04loss\x125\n" +
+	"\barchived\x18\r \x01(\v2\x17.kv.v1.SnapshotArchivedH\x00R\barchivedB\b\n" +
+	"\x06record\"\x94\x06\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -953,7 +1168,19 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x0fmigration_index\x18\x0e \x01(\x04R\x0emigrationIndex\x12+\n" +
 	"\x11covered_revisions\x18\x0f \x01(\x04R\x10coveredRevisions\x12%\n" +
 	"\x0etimed_revision\x18\x10 \x01(\x04R\rtimedRevision\x12\x19\n" +
-	"\btimed_at\x18\x11 \x01(\x10R\atimedAt\"\x89\x01\n" +
+	"\btimed_at\x18\x11 \x01(\x10R\atimedAt\x126\n" +
+	"\x17archive_oldest_revision\x18\x12 \x01(\x04R\x15archiveOldestRevision\x124\n" +
+	"\x16archive_timed_revision\x18\x13 \x01(\x04R\x14archiveTimedRevision\x12(\n" +
+	"\x10archive_timed_at\x18\x14 \x01(\x10R\x0earchiveTimedAt\"U\n" +
+	"\fSnapshotTick\x12\x1a\n" +
+	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
+	"\x04time\x18\x02 \x01(\x10R\x04time\x12\x15\n" +
+	"\x06age_ms\x18\x03 \x01(\x04R\x05ageMs\"\x92\x01\n" +
+	"\x10SnapshotArchived\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12#\n" +
+	"\x04prev\x18\x02 \x01(\v2\x0f.kv.v1.KeyValueR\x04prev\x12+\n" +
+	"\bdeletion\x18\x03 \x01(\v2\x0f.kv.v1.KeyValueR\bdeletion\x12\x1a\n" +
+	"\bsiblings\x18\x04 \x01(\rR\bsiblings\"\x89\x01\n" +
 	"\x11SnapshotTombstone\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12'\n" +
@@ -1005,53 +1232,60 @@ func file_kv_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_kv_v1_snapshot_proto_rawDescData
 }
 
-var file_kv_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_kv_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_kv_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotRecord)(nil),      // 0: kv.v1.SnapshotRecord
 	(*SnapshotState)(nil),       // 1: kv.v1.SnapshotState
-	(*SnapshotTombstone)(nil),   // 2: kv.v1.SnapshotTombstone
-	(*SnapshotLease)(nil),       // 3: kv.v1.SnapshotLease
-	(*SnapshotSession)(nil),     // 4: kv.v1.SnapshotSession
-	(*SessionResult)(nil),       // 5: kv.v1.SessionResult
-	(*SnapshotTrailer)(nil),     // 6: kv.v1.SnapshotTrailer
-	(*Member)(nil),              // 7: kv.v1.Member
-	(*KeyValue)(nil),            // 8: kv.v1.KeyValue
-	(*User)(nil),                // 9: kv.v1.User
-	(*Token)(nil),               // 10: kv.v1.Token
-	(*HistoryLimits)(nil),       // 11: kv.v1.HistoryLimits
-	(*PutResponse)(nil),         // 12: kv.v1.PutResponse
-	(*DeleteResponse)(nil),      // 13: kv.v1.DeleteResponse
-	(*TxnResponse)(nil),         // 14: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 15: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 16: kv.v1.CompactResponse
-	(*GrantLeaseResponse)(nil),  // 17: kv.v1.GrantLeaseResponse
-	(*RevokeLeaseResponse)(nil), // 18: kv.v1.RevokeLeaseResponse
+	(*SnapshotTick)(nil),        // 2: kv.v1.SnapshotTick
+	(*SnapshotArchived)(nil),    // 3: kv.v1.SnapshotArchived
+	(*SnapshotTombstone)(nil),   // 4: kv.v1.SnapshotTombstone
+	(*SnapshotLease)(nil),       // 5: kv.v1.SnapshotLease
+	(*SnapshotSession)(nil),     // 6: kv.v1.SnapshotSession
+	(*SessionResult)(nil),       // 7: kv.v1.SessionResult
+	(*SnapshotTrailer)(nil),     // 8: kv.v1.SnapshotTrailer
+	(*Member)(nil),              // 9: kv.v1.Member
+	(*KeyValue)(nil),            // 10: kv.v1.KeyValue
+	(*User)(nil),                // 11: kv.v1.User
+	(*Token)(nil),               // 12: kv.v1.Token
+	(*HistoryLimits)(nil),       // 13: kv.v1.HistoryLimits
+	(*PutResponse)(nil),         // 14: kv.v1.PutResponse
+	(*DeleteResponse)(nil),      // 15: kv.v1.DeleteResponse
+	(*TxnResponse)(nil),         // 16: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 17: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 18: kv.v1.CompactResponse
+	(*GrantLeaseResponse)(nil),  // 19: kv.v1.GrantLeaseResponse
+	(*RevokeLeaseResponse)(nil), // 20: kv.v1.RevokeLeaseResponse
 }
 var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.SnapshotRecord.state:type_name -> kv.v1.SnapshotState
-	7,  // 1: kv.v1.SnapshotRecord.member:type_name -> kv.v1.Member
-	8,  // 2: kv.v1.SnapshotRecord.item:type_name -> kv.v1.KeyValue
-	3,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
-	4,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
-	6,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
-	9,  // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
-	10, // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
-	2,  // 8: kv.v1.SnapshotRecord.tombstone:type_name -> kv.v1.SnapshotTombstone
-	9,  // 9: kv.v1.SnapshotRecord.removed_user:type_name -> kv.v1.User
-	11, // 10: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
-	5,  // 11: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
-	12, // 12: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
-	13, // 13: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
-	14, // 14: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
-	15, // 15: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
-	16, // 16: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
-	17, // 17: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
-	18, // 18: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
-	19, // [19:19] is the sub-list for method output_type
-	19, // [19:19] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	9,  // 1: kv.v1.SnapshotRecord.member:type_name -> kv.v1.Member
+	10, // 2: kv.v1.SnapshotRecord.item:type_name -> kv.v1.KeyValue
+	5,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
+	6,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
+	8,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
+	11, // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
+	12, // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
+	4,  // 8: kv.v1.SnapshotRecord.tombstone:type_name -> kv.v1.SnapshotTombstone
+	11, // 9: kv.v1.SnapshotRecord.removed_user:type_name -> kv.v1.User
+	2,  // 10: kv.v1.SnapshotRecord.tick:type_name -> kv.v1.SnapshotTick
+	4,  // 11: kv.v1.SnapshotRecord.loss:type_name -> kv.v1.SnapshotTombstone
+	3,  // 12: kv.v1.SnapshotRecord.archived:type_name -> kv.v1.SnapshotArchived
+	13, // 13: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
+	10, // 14: kv.v1.SnapshotArchived.prev:type_name -> kv.v1.KeyValue
+	10, // 15: kv.v1.SnapshotArchived.deletion:type_name -> kv.v1.KeyValue
+	7,  // 16: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
+	14, // 17: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
+	15, // 18: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
+	16, // 19: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
+	17, // 20: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
+	18, // 21: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
+	19, // 22: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
+	20, // 23: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_snapshot_proto_init() }
@@ -1072,8 +1306,11 @@ func file_kv_v1_snapshot_proto_init() {
 		(*SnapshotRecord_Token)(nil),
 		(*SnapshotRecord_Tombstone)(nil),
 		(*SnapshotRecord_RemovedUser)(nil),
+		(*SnapshotRecord_Tick)(nil),
+		(*SnapshotRecord_Loss)(nil),
+		(*SnapshotRecord_Archived)(nil),
 	}
-	file_kv_v1_snapshot_proto_msgTypes[5].OneofWrappers = []any{
+	file_kv_v1_snapshot_proto_msgTypes[7].OneofWrappers = []any{
 		(*SessionResult_Put)(nil),
 		(*SessionResult_Delete)(nil),
 		(*SessionResult_Txn)(nil),
@@ -1088,7 +1325,7 @@ func file_kv_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_snapshot_proto_rawDesc), len(file_kv_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

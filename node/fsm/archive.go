@@ -1,0 +1,182 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"sort"
+	"strings"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+// The history loses the changes of all keys alike, so busy keys would push out the changes of quiet keys. From cluster
+// version 6, an automatic compaction therefore moves changes to the archive, whose room the folders share (share.go).
+//
+//	revisions  ╎ gone ╎ archive, with gaps ╎ history ╎
+//	                  archive.oldest       oldest
+//
+// A read from the archive is exact, or it is refused. Take a change from archive.oldest up to the history. Either the
+// archive has that change, or the losses cover its folder with at least its revision. So if no folder of a range has a
+// loss after a revision, the archive and the history have all changes of the range after that revision. To undo those
+// changes gives the keys as they were.
+
+// archive has changes from before the history. It is immutable, so views share it. The zero value is no archive.
+type archive struct {
+	// oldest is the first revision that is neither too old nor compacted by a client. It is below that of the history.
+	oldest uint64
+	// timed has the first revision that a time can stand for. It is at least the one before oldest.
+	timed Moment
+	// runs are in the order of their folders, and then of their revisions. A folder has its last changes before the
+	// history, without a gap. So the version that an archived put has made needs no room of its own: it exists right
+	// before the history, or a later archived change has replaced it.
+	runs []run
+	// losses have a tombstone for each folder that has lost changes. Its key is the folder, and its field deleted is
+	// the revision of the last of those changes.
+	losses tombstones
+	// changes is the number of changes, and bytes the size of the versions that they have replaced.
+	changes int
+	bytes   uint64
+}
+
+// run is some consecutive changes of one folder, at least one. A compaction adds new runs, so it need not copy the old
+// changes. Members differ in where their runs end, so no result may depend on that.
+type run struct {
+	folder  string
+	changes []archived
+}
+
+// archived is a change in the archive. The field older of its versions must not be read: a purge clears it at any time.
+type archived struct {
+	Change
+	revision uint64
+	size     uint32 // of Prev
+	siblings uint32 // the number of all changes that the revision has made
+}
+
+// from returns the changes at or after a revision.
+func (r run) from(revision uint64) []archived {
+	return r.changes[sort.Search(len(r.changes), func(i int) bool { return r.changes[i].revision >= revision }):]
+}
+
+// last returns a run of the last n changes. It copies them, since the old array would keep the others in memory.
+func (r run) last(n int) run {
+	if n < len(r.changes) {
+		r.changes = slices.Clone(r.changes[len(r.changes)-n:])
+	}
+	return r
+}
+
+// folderOf returns a key up to its last slash, or "" if it has none.
+func folderOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
+
+// KeyRange returns the range that has only one key.
+func KeyRange(key string) Range { return Range{key, key + "\x00"} }
+
+// folders yields ranges of the names of all folders that can have a key of r. Such a name is in r, or r.From begins
+// with it. For example, the keys from "a/b/c" up to "a/c" are in "a/b/", in "a/", or in a folder such as "a/b/d/".
+func (r Range) folders() iter.Seq[Range] {
+	return func(yield func(Range) bool) {
+		if !yield(r) {
+			return
+		}
+		// key is the first key from r.From on in each of the folders around r.From, from the innermost outward.
+		for key := r.From; r.below(key); {
+			folder := folderOf(key)
+			if folder != r.From && !yield(KeyRange(folder)) {
+				return
+			}
+			if folder == "" {
+				return
+			}
+			key = folder[:len(folder)-1] + "0" // "0" follows "/"
+		}
+	}
+}
+
+// changesFrom yields the archived changes of a range from a revision on. Those of each key are in their order. It
+// visits only the folders of the range.
+func (a *archive) changesFrom(r Range, revision uint64) iter.Seq[Change] {
+	return func(yield func(Change) bool) {
+		for names := range r.folders() {
+			first := sort.Search(len(a.runs), func(i int) bool { return a.runs[i].folder >= names.From })
+			for _, run := range a.runs[first:] {
+				if !names.below(run.folder) {
+					break
+				}
+				for _, c := range run.from(revision) {
+					if r.Contains(c.Item.Key) && !yield(c.Change) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// oldestOf returns the first revision from which all changes of a range are kept.
+func (s *summary) oldestOf(r Range) uint64 {
+	oldest := s.oldestKept()
+	for names := range r.folders() {
+		for _, loss := range s.archive.losses.within(names) {
+			oldest = max(oldest, loss.deleted+1)
+		}
+	}
+	return oldest
+}
+
+// oldestKept returns the first revision of which any change may be kept.
+func (s *summary) oldestKept() uint64 { return cmp.Or(s.archive.oldest, s.oldest) }
+
+// archiveHistory is the automatic compaction from cluster version 6.
+func (s *state) archiveHistory(c *kvv1.ArchiveCommand) error {
+	switch {
+	case s.version < kvv1.Version6:
+		return ErrInvalid
+	case c.GetRevision() > s.revision, c.GetExpiredRevision() >= s.revision:
+		return ErrFutureRevision
+	}
+	// The errors of compactAutomatically only say that the history begins later already.
+	_ = s.compactAutomatically(c.GetExpiredRevision() + 1)
+	s.dropArchive(c.GetExpiredRevision() + 1)
+
+	a, before, ticks := s.archive, s.history, s.ticks // the compaction drops them
+	if a.oldest == 0 {
+		a.oldest, a.timed = s.oldest, s.timed
+	}
+	_ = s.compactAutomatically(c.GetRevision())
+	if a.oldest < s.oldest {
+		s.archive, s.ticks = a.with(before.changes[before.begin:s.history.begin], before.compacted, c.GetBytes()), ticks
+	}
+	return nil
+}
+
+// dropArchive drops what the archive and the ticks have from before a revision.
+func (s *state) dropArchive(revision uint64) {
+	old := s.archive
+	switch {
+	case revision >= s.oldest:
+		s.archive = archive{}
+	case revision > s.oldestKept():
+		a := archive{oldest: revision, timed: s.firstMoment(revision - 1), losses: old.losses.from(revision)}
+		for _, r := range old.runs {
+			if n := len(r.from(revision)); n > 0 {
+				a.runs = append(a.runs, r.last(n))
+			}
+		}
+		s.archive = a.counted()
+	}
+	s.ticks = s.ticks.from(s.oldestKept() - 1)
+}
+
+// counted returns the archive with the number and the size of its changes.
+func (a archive) counted() archive {
+	a.changes, a.bytes = 0, 0
+	for _, r := range a.runs {
+		a.changes += len(r.changes)
+		for i := range r.changes {
+			a.bytes += uint64(r.changes[i].size)
+		}
+	}
+	return a
+}

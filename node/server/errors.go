@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 
 	"kv/node/fsm"
 	"kv/proto/kverr"
@@ -42,10 +43,12 @@ func StateError(m *fsm.Machine, err error) error {
 			return e
 		}
 	}
+	if reach, ok := errors.AsType[*fsm.CompactedError](err); ok {
+		return errCompacted(reach)
+	}
 	switch {
 	case errors.Is(err, fsm.ErrCompacted):
-		oldest := m.Stats().Oldest
-		return kverr.ErrCompacted.Withf("the revision was compacted: the history begins at revision %d", oldest).WithRevision(oldest)
+		return errCompacted(&fsm.CompactedError{Oldest: m.Stats().Oldest})
 	case errors.Is(err, fsm.ErrFutureRevision):
 		return kverr.ErrFutureRevision.Withf("the revision does not exist yet: the newest is %d", m.Revision())
 	case errors.Is(err, fsm.ErrSessionUnknown):
@@ -54,4 +57,13 @@ func StateError(m *fsm.Machine, err error) error {
 	default:
 		return kverr.ErrInternal.WithCause(err)
 	}
+}
+
+// errCompacted returns the refusal of a read, which says how far back its keys can be read.
+func errCompacted(reach *fsm.CompactedError) error {
+	text := fmt.Sprintf("the revision was compacted: the history begins at revision %d", reach.Oldest)
+	if reach.Since != 0 {
+		text += " for these keys, and reaches back to " + clockText(reach.Since)
+	}
+	return kverr.ErrCompacted.Withf("%s", text).WithRevision(reach.Oldest)
 }

@@ -81,7 +81,11 @@ func (s *KV) Revert(ctx context.Context, req *kvv1.RevertRequest) (*kvv1.RevertR
 			return nil, err
 		}
 	}
-	return unary(ctx, s, req, new(kvv1.RevertResponse))
+	resp, err := unary(ctx, s, req, new(kvv1.RevertResponse))
+	if errors.Is(err, kverr.ErrCompacted) {
+		err = errCompacted(s.Machine.Compacted(fsm.KeyRange(string(req.GetKey()))))
+	}
+	return resp, err
 }
 
 // refuseLeased refuses a revert to a version with a lease. Below cluster version 6, it would make the key permanent.

@@ -86,7 +86,7 @@ func (s *KV) list(req *kvv1.ListRequest, freshness *kvv1.Freshness, to grpc.Serv
 	defer end()
 	view := s.Machine.View()
 	defer view.Release()
-	keys, err := view.Keys(req.GetRevision())
+	keys, err := view.KeysIn(rangeOf(req), req.GetRevision())
 	if err != nil {
 		return nil, false, nil, StateError(s.Machine, err)
 	}
@@ -199,7 +199,8 @@ func (s *KV) history(ctx context.Context, req *kvv1.HistoryRequest) (changes []f
 		changes = append(changes, c)
 		return req.GetLimit() == 0 || uint64(len(changes)) <= req.GetLimit()
 	})
-	return changes, &kvv1.HistoryResponse{Header: s.viewHeader(view, 0), OldestRevision: view.Oldest()}, nil
+	oldest := view.OldestOf(fsm.KeyRange(string(req.GetKey())))
+	return changes, &kvv1.HistoryResponse{Header: s.viewHeader(view, 0), OldestRevision: oldest}, nil
 }
 
 // viewHeader returns the header of a response from a view at a revision; 0 is the view's own.

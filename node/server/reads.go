@@ -80,7 +80,7 @@ func (s *KV) readView(ctx context.Context, c *call, freshness *kvv1.Freshness) e
 		c.response, err = view.Txn(req)
 	case *kvv1.GetRequest:
 		var keys fsm.Keys
-		if keys, err = view.Keys(req.GetRevision()); err == nil {
+		if keys, err = view.KeysIn(fsm.KeyRange(string(req.GetKey())), req.GetRevision()); err == nil {
 			c.revision = req.GetRevision()
 			c.response = &kvv1.GetResponse{Kv: keys.Get(req.GetKey()).Message(false), Freshness: freshness}
 		}

@@ -32,11 +32,12 @@ func (s *KV) beginScan(ctx context.Context, req proto.Message) (end func(), err 
 
 // keysVisited estimates from the current state how many keys or versions the ranges of a request have.
 func (s *KV) keysVisited(req proto.Message) (keys int64) {
+	stats := s.Machine.Stats()
 	switch req := req.(type) {
 	case *kvv1.HistoryRequest:
-		return atMost(req.GetLimit(), s.Machine.Stats().HistoryChanges)
+		return atMost(req.GetLimit(), stats.HistoryChanges) + int64(stats.ArchiveChanges)
 	case *kvv1.RevisionAtRequest, *kvv1.DifferencesRequest, *kvv1.ChangesRequest:
-		return int64(s.Machine.Stats().HistoryChanges)
+		return int64(stats.HistoryChanges + stats.ArchiveChanges)
 	}
 	if !hasRange(req) {
 		return 0
@@ -47,7 +48,10 @@ func (s *KV) keysVisited(req proto.Message) (keys int64) {
 	eachRange(req, func(r *kvv1.ListRequest) bool {
 		n := current.Count(rangeOf(r))
 		if r.GetRevision() != 0 { // each change since may have deleted a key
-			n += s.Machine.Stats().HistoryChanges
+			n += stats.HistoryChanges
+		}
+		if r.GetRevision() != 0 && r.GetRevision()+1 < stats.Oldest { // whatever the limit of the list is
+			keys += int64(stats.ArchiveChanges)
 		}
 		keys += atMost(scanLimit(r), n)
 		return keys*bounds.Element < bounds.Scan

@@ -8,9 +8,12 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// RevisionAt returns the revision that the store had at a time. Errors: ErrCompacted for a time before the recorded
-// history; ErrInvalid for a time in the future, and for one that could mean several revisions; ErrUpgrading below
-// cluster version 5; ErrUnsupported on etcd; and those of an unavailable cluster.
+// RevisionAt returns the revision that the store had at a time. If the changes around that time are compacted, it may
+// return an earlier revision. Then a read at that revision fails with ErrCompacted unless its keys were still the same.
+//
+// Errors: ErrCompacted for a time before the recorded history; ErrInvalid for a time in the future, and for one that
+// could mean several revisions; ErrUpgrading below cluster version 5; ErrUnsupported on etcd; and those of an
+// unavailable cluster.
 func (c *Client) RevisionAt(ctx context.Context, t time.Time) (uint64, error) {
 	sinceEpoch := t.Sub(time.Unix(0, 0)) // unlike UnixNano, it does not wrap around for a far year
 	return c.revisionAt(ctx, &kvv1.RevisionAtRequest{When: &kvv1.RevisionAtRequest_Time{Time: int64(sinceEpoch)}})

@@ -34,7 +34,7 @@ func (c Config) withDefaults(id storage.Identity) Config {
 	c.CertificateLifetime = cmp.Or(c.CertificateLifetime, 90*24*time.Hour)
 	c.Limits, c.Bounds = c.Limits.WithDefaults(), c.Bounds.WithDefaults()
 	c.HistoryRevisions = cmp.Or(c.HistoryRevisions, 100_000)
-	c.HistoryAge = cmp.Or(c.HistoryAge, time.Hour)
+	c.HistoryAge = cmp.Or(c.HistoryAge, 7*24*time.Hour)
 	c.QuotaBytes = cmp.Or(c.QuotaBytes, 2<<30)
 	c.HistoryBytes = cmp.Or(c.HistoryBytes, defaultHistoryBytes(c.MemoryBytes))
 	c.MaxClusterVersion = min(cmp.Or(c.MaxClusterVersion, ProtocolVersion), ProtocolVersion)

@@ -317,7 +317,10 @@ func TestAutomaticCompaction(t *testing.T) {
 				for range 50 {
 					last = put(ctx, t, n, "k", "v")
 				}
-				await(ctx, t, "a compaction", func() bool { return compacted(ctx, t, n, 30) })
+				await(ctx, t, "a compaction", func() bool { return n.StateMachine().Stats().Oldest > 31 })
+				if isArchived := name == "by count"; compacted(ctx, t, n, 30) == isArchived {
+					t.Errorf("revision 30 should be in the archive: %t", isArchived)
+				}
 				if compacted(ctx, t, n, last) {
 					t.Error("the newest revision is compacted, too")
 				}

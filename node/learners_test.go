@@ -138,7 +138,7 @@ func TestTroubledLearnersDelayNothing(t *testing.T) {
 			testsched.Virtual(t, func(t *testing.T) {
 				ctx := testContext(t)
 				// The leader keeps as much log for a member as two snapshots have, so those must stay small.
-				small := func(cfg *node.Config) { cfg.SnapshotBytes, cfg.HistoryRevisions = 16<<10, 5 }
+				small := func(cfg *node.Config) { cfg.SnapshotBytes, cfg.HistoryBytes = 16<<10, 6000 }
 				c, cl := withLearners(ctx, t, small, "n4", "n5")
 				must(cl.Put(ctx, "k", nil)) // the client finds the leader
 				for _, learner := range []string{"n4", "n5"} {

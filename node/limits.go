@@ -53,10 +53,14 @@ func (l *limits) chosenHistory() fsm.HistoryLimits {
 // historyLimits returns the limits of the history that apply while this member leads.
 func (l *limits) historyLimits() compactor.Limits {
 	chosen := l.chosenHistory()
+	age := l.cfg.HistoryAge
+	if l.machine.Version() < kvv1.Version6 { // each election would begin the days anew
+		age = time.Hour
+	}
 	return compactor.Limits{
 		Changes: cmp.Or(int(chosen.Changes), l.cfg.HistoryRevisions),
 		Bytes:   min(cmp.Or(chosen.Bytes, l.cfg.HistoryBytes), l.quota()),
-		Age:     cmp.Or(chosen.Age, l.cfg.HistoryAge),
+		Age:     cmp.Or(chosen.Age, age),
 	}
 }
 

@@ -133,7 +133,8 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &c.HeartbeatTimeout, "heartbeat-timeout",
 		"start an election after `TIME` without a heartbeat (default: 1s, or 500ms on a calm network)", heartbeat)
 	command.Value(f, &c.HistoryRevisions, "history-revisions", "keep the last `N` changes as history (default: as before, or 100000)", count)
-	command.Value(f, &c.HistoryAge, "history-age", "keep history for `TIME` (default: as before, or 1h)", command.Duration)
+	command.Value(f, &c.HistoryAge, "history-age",
+		"keep history for `TIME` (default: as before, or 7d)", command.Duration)
 	command.Value(f, &c.HistoryBytes, "history-bytes", "keep at most `SIZE` of history (default: as before, or 256MiB but at most 1/8 of the memory)", command.Size)
 	command.Value(f, &c.QuotaBytes, "quota-bytes", "refuse writes that make the data larger than `SIZE` (default: as before, or 2GiB)", command.Size)
 	command.Value(f, &c.Limits.MaxKeyBytes, "max-key-bytes", "refuse keys larger than `SIZE` (default 32KiB)", command.Size)

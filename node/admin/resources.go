@@ -85,7 +85,7 @@ func (m *Monitor) QuotaRefused(liveBytes uint64) {
 func (m *Monitor) Report(state fsm.Stats) *kvv1.Resources {
 	// The log grows to the size of a snapshot before the next is due, and a new snapshot is written before an old one is
 	// deleted. There should be room for two such rounds.
-	snapshot := state.LiveBytes + state.HistoryBytes
+	snapshot := state.LiveBytes + state.HistoryBytes + state.ArchiveBytes
 	round := max(uint64(m.cfg.SnapshotBytes), snapshot) + snapshot
 	r := &kvv1.Resources{
 		DiskFreeBytes:   m.free(m.cfg.DataDir),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -89,9 +90,14 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	resp.OtherClusterAt, resp.OtherClusters = m.OtherCluster(), m.OtherClusters()
 	state := m.Machine.Stats()
 	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota
-	resp.OldestRevision, resp.HistoryChanges, resp.HistoryBytes = state.Oldest, uint64(state.HistoryChanges), state.HistoryBytes
+	resp.OldestRevision, resp.HistoryChanges = state.Oldest, uint64(state.HistoryChanges)
+	resp.HistoryBytes = state.HistoryBytes + state.ArchiveBytes
+	if since := m.Machine.Compacted(fsm.Range{}).Since; since != 0 { // rounded up, so that the time can be read
+		resp.HistorySinceMs = time.Unix(0, since).Add(time.Millisecond - 1).UnixMilli()
+	}
 	_, history := m.Limits()
-	resp.MaxHistoryChanges, resp.MaxHistoryBytes = uint64(history.Changes), history.Bytes
+	resp.MaxHistoryChanges = uint64(history.Changes)
+	resp.MaxHistoryBytes, _ = history.SplitBytes(resp.GetClusterVersion())
 	resp.Leases, resp.Sessions = uint64(state.Leases), uint64(state.Sessions)
 	resp.Resources = s.cfg.Resources(state)
 	resp.LastBackupMs = s.cfg.LastBackup()

@@ -9,16 +9,26 @@ import (
 
 	"kv/internal/wait"
 	"kv/node/fsm"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // Limits bounds the history. Compaction starts when a limit is exceeded by a tenth, so that
 // it happens now and then and not with every write. The newest revision always stays,
 // and so does one that lies across a limit: only whole revisions beyond it are compacted.
 type Limits struct {
+	// Changes bounds only the history, and not the archive.
 	Changes int
-	// Bytes of the keys and values that only the history holds.
+	// Bytes of the keys and values that only the history and the archive hold.
 	Bytes uint64
 	Age   time.Duration
+}
+
+// SplitBytes returns the parts of Bytes that a compaction leaves to the history and to the archive.
+func (l Limits) SplitBytes(version uint32) (history, archive uint64) {
+	if version >= kvv1.Version6 {
+		archive = l.Bytes / 5
+	}
+	return l.Bytes - archive, archive
 }
 
 // slack is the part of a limit by which it may be exceeded: 1/slack.
@@ -30,13 +40,11 @@ const minPause = 100 * time.Millisecond
 // Config connects a Compactor to its member. All fields are required.
 type Config struct {
 	Machine *fsm.Machine
-	// Limits is called when Run begins.
+	// Limits is called for each check, because their defaults depend on the cluster version.
 	Limits func() Limits
-	// Now is the clock by which the history ages.
-	Now func() time.Time
-	// Compact replicates a compaction: revision is the oldest to keep.
-	Compact func(ctx context.Context, revision uint64) error
-	Logger  *slog.Logger
+	// Write replicates a command.
+	Write  func(context.Context, *kvv1.Command) error
+	Logger *slog.Logger
 }
 
 // Compactor compacts the history of one member's cluster while that member leads.
@@ -56,8 +64,9 @@ func (c *Compactor) Notify() { wait.Nudge(c.changed) }
 // Run compacts the history until ctx ends. It sleeps while nothing changes and nothing
 // gets too old.
 func (c *Compactor) Run(ctx context.Context) {
-	limits := c.cfg.Limits()
-	times := &revisionTimes{age: limits.Age}
+	var samples revisionTimes
+	var spared sparing
+	lastTick := time.Now()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -67,82 +76,65 @@ func (c *Compactor) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if revision := c.firstToKeep(limits, times); revision > 0 {
-			if err := c.cfg.Compact(ctx, revision); err != nil {
-				c.cfg.Logger.Debug("cannot compact the history", "revision", revision, "error", err)
-			}
+		limits, m := c.cfg.Limits(), c.cfg.Machine
+		if elapsed := time.Since(lastTick); elapsed >= limits.tick() {
+			c.tick(ctx, limits, elapsed)
+			lastTick = time.Now() // also after an error: the tick may have been applied, and no time may count twice
+		}
+		checked, expired := time.Now(), m.LastOlderThan(limits.Age)
+		if m.Version() < kvv1.Version6 {
+			expired = samples.lastOlderThan(limits.Age, checked, m.Revision())
+		}
+		if command := c.compaction(limits, spared.apply(expired, m.Revision(), limits.Age)); command != nil {
+			c.write(ctx, command)
 		}
 		if !wait.Sleep(ctx, minPause) {
 			return
 		}
-		timer.Reset(limits.Age / slack)
+		next := lastTick.Add(limits.tick())
+		if spared.until.After(checked) && spared.until.Before(next) {
+			next = spared.until
+		}
+		timer.Reset(time.Until(next))
 	}
 }
 
-// firstToKeep returns the revision with which the history should start, 0 if it can stay
-// as it is.
-func (c *Compactor) firstToKeep(limits Limits, times *revisionTimes) uint64 {
-	stats := c.cfg.Machine.Stats()
-	expired := times.observe(c.cfg.Now(), stats.Revision)
-	changes, bytes := stats.HistoryChanges, stats.HistoryBytes
-	full := changes > limits.Changes+limits.Changes/slack || bytes > limits.Bytes+limits.Bytes/slack
-	if !full && expired < stats.Oldest {
-		return 0
+// tick lets the revisions grow older, unless all of them have expired.
+func (c *Compactor) tick(ctx context.Context, limits Limits, elapsed time.Duration) {
+	m := c.cfg.Machine
+	if m.Version() >= kvv1.Version6 && m.Stats().HistoryChanges > 0 && m.LastOlderThan(limits.Age) < m.Revision() {
+		tick := &kvv1.TickCommand{ElapsedMs: uint64(elapsed.Milliseconds())}
+		c.write(ctx, &kvv1.Command{Op: &kvv1.Command_Tick{Tick: tick}})
 	}
-	view := c.cfg.Machine.View()
-	defer view.Release()
-	first := expired + 1
-	if full {
-		first = max(first, view.RevisionThatKeeps(limits.Changes, limits.Bytes))
-	}
-	if first = min(first, view.Revision()); first <= view.Oldest() {
-		return 0
-	}
-	return first
 }
 
-// revisionTimes knows when revisions were the newest, since this leader was elected: the
-// log has no times. So history lives longer after an election.
-type revisionTimes struct {
-	age     time.Duration
-	samples []sample // oldest first
-	newest  uint64   // at the last call of observe
-	// spared is the last revision that grew older than age while it was the newest, and when the next one came.
-	spared sample
+func (c *Compactor) write(ctx context.Context, command *kvv1.Command) {
+	if err := c.cfg.Write(ctx, command); err != nil {
+		c.cfg.Logger.Debug("cannot keep the history within its limits", "command", command, "error", err)
+	}
 }
 
-type sample struct {
-	at       time.Time
-	revision uint64
-}
-
-// observe notes the newest revision, and returns the last one that is known to be older than
-// age and may be compacted, 0 for none.
-//
-// The newest revision stays, however old it is. The next write may be the first of several that undo that revision. So
-// after that write, the revision stays for another tenth of age.
-func (r *revisionTimes) observe(now time.Time, newest uint64) uint64 {
-	expired := r.lastExpired(now, newest)
-	if expired == r.newest { // the expired revision was still the newest at the last call
-		r.spared = sample{now, expired}
+// compaction returns the command that brings the history and the archive within the limits, nil if they can stay as
+// they are. expired is the last revision that is too old.
+func (c *Compactor) compaction(limits Limits, expired uint64) *kvv1.Command {
+	version, stats := c.cfg.Machine.Version(), c.cfg.Machine.Stats()
+	historyBytes, archiveBytes := limits.SplitBytes(version)
+	expired = min(expired, stats.Revision-1)
+	first := max(expired+1, stats.Oldest)
+	changes, bytes := stats.HistoryChanges, stats.HistoryBytes+stats.ArchiveBytes
+	if changes > limits.Changes+limits.Changes/slack || bytes > limits.Bytes+limits.Bytes/slack {
+		view := c.cfg.Machine.View()
+		first = max(first, view.RevisionThatKeeps(limits.Changes, historyBytes))
+		view.Release()
 	}
-	r.newest = newest
-	if expired > 0 && expired == r.spared.revision && now.Sub(r.spared.at) < r.age/slack {
-		return expired - 1
+	isArchiveDue := stats.ArchiveOldest != 0 && (expired >= stats.ArchiveOldest || stats.ArchiveBytes > archiveBytes)
+	switch {
+	case first == stats.Oldest && !isArchiveDue:
+		return nil
+	case version < kvv1.Version6:
+		compact := &kvv1.Command_Compact{Compact: &kvv1.CompactRequest{Revision: first}}
+		return &kvv1.Command{Op: compact, Automatic: version >= kvv1.Version4}
 	}
-	return expired
-}
-
-// lastExpired takes a sample if one is due, and returns the last revision that is older than age, 0 for none.
-func (r *revisionTimes) lastExpired(now time.Time, newest uint64) uint64 {
-	if n := len(r.samples); n == 0 || now.Sub(r.samples[n-1].at) >= r.age/slack {
-		r.samples = append(r.samples, sample{now, newest})
-	}
-	for len(r.samples) > 1 && now.Sub(r.samples[1].at) >= r.age {
-		r.samples = r.samples[1:]
-	}
-	if now.Sub(r.samples[0].at) < r.age {
-		return 0
-	}
-	return r.samples[0].revision
+	archive := &kvv1.ArchiveCommand{Revision: first, Bytes: archiveBytes, ExpiredRevision: expired}
+	return &kvv1.Command{Op: &kvv1.Command_Archive{Archive: archive}}
 }

@@ -12,15 +12,16 @@ import (
 
 	"kv/node/fsm"
 	"kv/node/fsm/fsmtest"
+	kvv1 "kv/proto/kv/v1"
 )
 
 func at(ms int) time.Time { return time.UnixMilli(int64(ms)) }
 
 func TestRevisionsExpire(t *testing.T) {
 	t.Parallel()
-	r := &revisionTimes{age: 100 * time.Millisecond}
+	r := new(revisionTimes)
 	for ms := 0; ms <= 1000; ms++ {
-		got := r.observe(at(ms), uint64(ms)) // a revision each millisecond
+		got := r.lastOlderThan(100*time.Millisecond, at(ms), uint64(ms)) // a revision each millisecond
 		if got > 0 && got > uint64(max(ms-100, 0)) {
 			t.Fatalf("at %d ms revision %d counts as expired", ms, got)
 		}
@@ -42,10 +43,15 @@ func compactor(t *testing.T, limits Limits) *Compactor {
 	for range 4 {
 		m.Put(strings.Repeat("v", 9), "a", "b")
 	}
-	return New(Config{Machine: m.Machine, Limits: fixed(limits), Now: func() time.Time { return at(0) }})
+	return New(Config{Machine: m.Machine, Limits: fixed(limits)})
 }
 
 func fixed(limits Limits) func() Limits { return func() Limits { return limits } }
+
+// firstToKeep returns the revision with which the history should start, 0 if it can stay as it is.
+func firstToKeep(c *Compactor, expired uint64) uint64 {
+	return c.compaction(c.cfg.Limits(), expired).GetCompact().GetRevision()
+}
 
 func TestFirstRevisionToKeep(t *testing.T) {
 	t.Parallel()
@@ -75,11 +81,7 @@ func TestFirstRevisionToKeep(t *testing.T) {
 		t.Run(fmt.Sprint(tt), func(t *testing.T) {
 			t.Parallel()
 			c := compactor(t, Limits{Changes: tt.changes, Bytes: tt.bytes, Age: time.Hour})
-			times := &revisionTimes{age: time.Hour}
-			if tt.expired > 0 {
-				times.samples = []sample{{at(0).Add(-time.Hour), tt.expired}}
-			}
-			if got := c.firstToKeep(c.cfg.Limits(), times); got != tt.want {
+			if got := firstToKeep(c, tt.expired); got != tt.want {
 				t.Errorf("the history should start with revision %d, want %d", got, tt.want)
 			}
 		})
@@ -92,14 +94,13 @@ func TestLimitsHaveSlack(t *testing.T) {
 	m := fsmtest.New(t)
 	c := New(Config{
 		Machine: m.Machine, Limits: fixed(Limits{Changes: 100, Bytes: 1 << 20, Age: time.Hour}),
-		Now: func() time.Time { return at(0) },
 	})
 	for i := 1; i <= 111; i++ {
 		want := uint64(0)
 		if m.Put("v", "k"); i == 111 {
 			want = 13
 		}
-		if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != want {
+		if got := firstToKeep(c, 0); got != want {
 			t.Fatalf("after %d changes the history should start with %d, want %d", i, got, want)
 		}
 	}
@@ -111,16 +112,15 @@ func TestNewestRevisionStays(t *testing.T) {
 	m := fsmtest.New(t)
 	c := New(Config{
 		Machine: m.Machine, Limits: fixed(Limits{Changes: 1, Bytes: 1, Age: time.Hour}),
-		Now: func() time.Time { return at(0) },
 	})
 	m.Put("v", "a", "b", "c")
 	m.Put("v", "a", "b", "c")
 	m.Compact(3)
-	if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != 0 {
+	if got := firstToKeep(c, 0); got != 0 {
 		t.Errorf("the history should start with %d", got)
 	}
 	m.Put("v", "a")
-	if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != 4 {
+	if got := firstToKeep(c, 0); got != 4 {
 		t.Errorf("after another write the history should start with %d", got)
 	}
 }
@@ -131,13 +131,12 @@ func TestLargeRevisionOutlastsTheNextWrite(t *testing.T) {
 	m := fsmtest.New(t)
 	c := New(Config{
 		Machine: m.Machine, Limits: fixed(Limits{Changes: 3, Bytes: 1 << 20, Age: time.Hour}),
-		Now: func() time.Time { return at(0) },
 	})
 	m.Put("v", "a")
 	m.Put("v", "a", "b", "c", "d", "e")
 	for i, want := range []uint64{3, 3, 4} {
 		m.Put("v", "x")
-		if got := c.firstToKeep(c.cfg.Limits(), &revisionTimes{age: time.Hour}); got != want {
+		if got := firstToKeep(c, 0); got != want {
 			t.Errorf("after %d more writes the history should start with %d, want %d", i+1, got, want)
 		}
 	}
@@ -151,10 +150,12 @@ func TestRunWaitsForChanges(t *testing.T) {
 		checks, compacted := 0, uint64(0)
 		c := New(Config{
 			Machine: m.Machine,
-			Limits:  fixed(Limits{Changes: 10, Bytes: 1 << 20, Age: time.Hour}),
-			Now:     func() time.Time { checks++; return time.Now() },
-			Compact: func(_ context.Context, revision uint64) error { compacted = revision; return nil },
-			Logger:  slog.New(slog.DiscardHandler),
+			Limits:  func() Limits { checks++; return Limits{Changes: 10, Bytes: 1 << 20, Age: time.Hour} },
+			Write: func(_ context.Context, c *kvv1.Command) error {
+				compacted = c.GetCompact().GetRevision()
+				return nil
+			},
+			Logger: slog.New(slog.DiscardHandler),
 		})
 		go c.Run(t.Context())
 		time.Sleep(time.Hour)
@@ -199,8 +200,11 @@ func TestSparedRevisionOutlastsTheNextWrite(t *testing.T) {
 			m.Put("v", "a", "b")
 			var oldest atomic.Uint64
 			c := New(Config{
-				Machine: m.Machine, Limits: fixed(Limits{Changes: tt.changes, Bytes: none, Age: age}), Now: time.Now,
-				Compact: func(_ context.Context, revision uint64) error { oldest.Store(revision); return nil },
+				Machine: m.Machine, Limits: fixed(Limits{Changes: tt.changes, Bytes: none, Age: age}),
+				Write: func(_ context.Context, c *kvv1.Command) error {
+					oldest.Store(c.GetCompact().GetRevision())
+					return nil
+				},
 			})
 			go c.Run(t.Context())
 			time.Sleep(tt.pause)

@@ -77,6 +77,9 @@ var (
 
 var reachableLearners = describe("raft_reachable_learners", "Learners that answer the leader. Only the leader has it.")
 
+var history = describe("history_start_timestamp_seconds",
+	"Time since which all keys can be read and reverted; missing if no time is recorded.")
+
 var others = describe("other_cluster_silence_seconds",
 	"Time since the member heard a cluster that kv recover has split from its own; missing if none runs.",
 	"other_cluster_id")
@@ -87,7 +90,8 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 		to <- n.desc
 	}
 	for _, d := range []*prometheus.Desc{
-		info, reachable, reachableLearners, expiry, diskFree, memory, backup, others, requests, failures, syncs, writes,
+		info, reachable, reachableLearners, expiry, diskFree, memory, backup, history, others,
+		requests, failures, syncs, writes,
 	} {
 		to <- d
 	}
@@ -110,6 +114,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	send(info, prometheus.GaugeValue, 1, n.Name(), clusterName, clusterID, node.Version)
 	if ms := s.Status.GetLastBackupMs(); ms != 0 {
 		send(backup, prometheus.GaugeValue, float64(ms)/1000)
+	}
+	if ms := s.Status.GetHistorySinceMs(); ms != 0 {
+		send(history, prometheus.GaugeValue, float64(ms)/1000)
 	}
 	for _, other := range s.Status.GetOtherClusters() {
 		send(others, prometheus.GaugeValue, float64(other.GetSilenceMs())/1000, other.GetClusterId())

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"time"
 
 	"kv/client"
+	"kv/internal/moment"
 	"kv/repl/command"
 
 	"kv/repl/print"
@@ -14,6 +16,7 @@ import (
 var status = &command.Command{
 	Name: "status", Args: "[MEMBER]", Help: "Show the state of a member.",
 	More: "MEMBER is " + command.MemberHelp + "; without it any member answers.\n" +
+		"All keys can be read and reverted back to \"history since\", and quiet folders often further.\n" +
 		"Names such as currentTerm and nextIndex are those of figure 2 in the Raft paper.",
 	Example:      "status n2",
 	MoreExamples: []string{"status -all"},
@@ -101,6 +104,7 @@ type summary struct {
 	Sessions    uint64          `json:"sessions" csv:"25" head:"-"`
 	Watches     uint64          `json:"watches" csv:"26" head:"-"`
 	requests    `head:"-"`
+	Since       time.Time `json:"history_since" csv:"last" head:"-" print:"null"`
 	*raftState  `head:"-" csv:"-"`
 }
 
@@ -110,7 +114,7 @@ func summaryOf(s client.Status) summary {
 		position: d.position, requests: d.requests, raftState: d.raftState,
 		Cluster: d.Cluster, ClusterID: d.ClusterID, Address: d.Address, RaftAddress: d.RaftAddress, Version: d.Version,
 		Uptime: d.Uptime, LastContact: contactOf(s), Stalled: d.Stalled,
-		Oldest: d.Oldest, Changes: d.Changes, History: d.History, Quota: d.Quota,
+		Oldest: d.Oldest, Changes: d.Changes, History: d.History, Since: d.Since, Quota: d.Quota,
 		Leases: d.Leases, Sessions: d.Sessions, Watches: d.Watches,
 	}
 }
@@ -128,6 +132,8 @@ type particulars struct {
 	Oldest         uint64          `json:"oldest_revision" csv:"20" head:"oldest revision"`
 	Changes        uint64          `json:"history_changes" csv:"21" head:"history changes"`
 	History        print.Size      `json:"history_bytes" csv:"22" head:"history size"`
+	Since          time.Time       `json:"history_since" csv:"last" head:"-" print:"null"`
+	SinceText      string          `json:"-" head:"history since"` // as -rev reads it
 	Leases         uint64          `json:"leases" csv:"24"`
 	Sessions       uint64          `json:"sessions" csv:"25" head:"client sessions"`
 	Watches        uint64          `json:"watches" csv:"26"`
@@ -149,9 +155,14 @@ type particulars struct {
 
 func detailsOf(s client.Status) details {
 	contact := print.Duration(s.Freshness.LastContact)
+	var since string
+	if !s.HistorySince.IsZero() {
+		since = moment.Format(s.HistorySince)
+	}
 	return details{position: positionOf(s), raftState: raftStateOf(s.Raft), particulars: particulars{
 		requests: requestsOf(s.Requests),
 		Quota:    print.Size(s.QuotaBytes), Oldest: s.OldestRevision, Changes: s.HistoryChanges, History: print.Size(s.HistoryBytes),
+		Since: s.HistorySince, SinceText: since,
 		Leases: s.Leases, Sessions: s.Sessions, Watches: s.Watches, Reads: s.Requests.Reads(), Writes: s.Requests.Writes(),
 		Stalled: print.Duration(s.Stalled), Contact: contact, LastContact: cmp.Or(contactOf(s), known(contact)),
 		Address: s.Self.KVAddress, RaftAddress: s.Self.RaftAddress, Cluster: s.ClusterName, ClusterID: s.ClusterID,

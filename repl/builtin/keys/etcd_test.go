@@ -21,6 +21,7 @@ var otherOnEtcd = []struct {
 	// No version has a time.
 	{regexp.MustCompile(`"modified_at":("MOMENT"|null)`), `"modified_at":T`},
 	{regexp.MustCompile(`(?m)  (TIME ago|not recorded|MOMENT)|MOMENT(,)$`), "$2"},
+	{regexp.MustCompile(` for these keys, and reaches back to MOMENT`), ""},
 	{regexp.MustCompile(`no revision is known for that time: .*|etcd does not record times, .*`), "no such time"},
 	// The lease of a put with a TTL outlives its key, so a revert can return to it.
 	{regexp.MustCompile(`(?m)^(shop/job  1  6  3)  [24]$`), "$1"},

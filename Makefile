@@ -133,6 +133,10 @@ lies: ## type random commands with lies, LIARS=100 times, and take chapters 5 an
 arrangements: ## start real nodes on 500 sets of logs from a model of Raft. FLAGS='-model-seed 7' for given ones
 	KV_LONG=1 $(GO) test -count 1 -timeout 1h ./node/playground -run '^TestModel' $(FLAGS)
 
+DURATION ?= 10m
+busy-neighbor: ## revert a quiet folder after DURATION=10m of writes beside it, on three secured nodes under kills
+	KV_LONG=1 $(GO) test -count 1 -timeout 0 -v ./cmd/kv -run '^TestQuietFolderOutlastsItsNeighbor$$' -neighbor-time $(DURATION)
+
 troubles: ## cross each trouble of a cluster with the commands of the shell, on a terminal of 80 by 24
 	KV_LONG=1 $(GO) test -count 1 -parallel 4 ./repl -run '^TestTroubles$$' $(FLAGS)
 

@@ -16,7 +16,7 @@ const (
 	KeyValue = 128 + 8
 	// Element is a key, condition or operation of a request or of its result. It has room for kv's KeyValue, the
 	// pointer to it, and the second message in which most of them are wrapped.
-	Element = 152 + 8 + 64
+	Element = 160 + 8 + 64
 	// EtcdPart is a condition or operation of etcd's API, with its translation into kv's.
 	EtcdPart = 512
 	// Call is an open call: the stacks of its goroutines, gRPC's stream and the headers.

@@ -172,15 +172,20 @@ func (w *writeSet) putInRange() (op int, found bool) {
 	}
 	byKey := func(a, b numberedWrite) int { return strings.Compare(a.keys.From, b.keys.From) }
 	slices.SortStableFunc(w.puts, byKey)
+	other := make([]int, len(w.puts)) // for each put, the next one of another operation
+	for i := range slices.Backward(w.puts) {
+		other[i] = i + 1
+		if i+1 < len(w.puts) && w.puts[i+1].op == w.puts[i].op {
+			other[i] = other[i+1]
+		}
+	}
 	for _, deleted := range w.ranges {
-		first, _ := slices.BinarySearchFunc(w.puts, deleted, byKey)
-		for _, put := range w.puts[first:] {
-			if !deleted.keys.below(put.keys.From) {
-				break
-			}
-			if put.op != deleted.op {
-				return max(put.op, deleted.op), true
-			}
+		i, _ := slices.BinarySearchFunc(w.puts, deleted, byKey)
+		if i < len(w.puts) && w.puts[i].op == deleted.op {
+			i = other[i]
+		}
+		if i < len(w.puts) && deleted.keys.below(w.puts[i].keys.From) {
+			return max(w.puts[i].op, deleted.op), true
 		}
 	}
 	return 0, false

@@ -29,7 +29,7 @@ type upgrade struct {
 }
 
 // keepsWayBack is the flag with which a cluster stays at the version of the release.
-const keepsWayBack = "-max-cluster-version 4"
+const keepsWayBack = "-max-cluster-version 5"
 
 // A cluster of the release is upgraded member by member, as the manual says. Clients of both versions write all the
 // time. One run has a delay between the members, at which leaders pipeline their appends.
@@ -56,14 +56,15 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(n3, release, "")
 			u.ask(release, "transfer n3") // an old leader with new followers
 			u.awaitWrites()
-			u.expectNoLearner(n3)
+			u.expectPlans(false)
 			u.restart(n3, current, "")
 
 			u.expectAdmission()
 			u.restart(n1, current, "")
-			u.expectTimes(false) // n4 runs the release
+			u.expectPlans(false) // n4 runs the release
 			u.restart(u.members[3], current, "")
-			u.expectTimes(true)
+			u.awaitVersion(6)
+			u.expectPlans(true)
 			u.expectRefusal(n2)
 			u.expectKeys(stopOldWriter())
 			u.expectNoLoss()
@@ -87,6 +88,7 @@ func TestLoginAndContextOfTheRelease(t *testing.T) {
 		t.Errorf("with the login, the value is %q", got)
 	}
 	ada.output(release, fmt.Sprintf("context add boss %s -credentials '%s/boss.pem'", m.address, admin.dir))
+	ada.output(release, "context use boss")
 	ada.ask(current, "put b/1 'only for boss'")
 }
 
@@ -226,31 +228,42 @@ func (u *upgrade) expectAdmission() {
 	u.awaitVoters()
 }
 
-// expectNoLearner checks that a learner does not join under a leader of the release, which would make it a voter.
-func (u *upgrade) expectNoLearner(leader *member) {
+func (u *upgrade) awaitVersion(version uint32) {
 	u.t.Helper()
-	m := u.newJoiner("learner")
-	for what, r := range map[string]result{
-		"-learner": m.run(u.current, "node -learner -join "+leader.address),
-		"demote":   u.run(u.current, "demote n2 -y -addr "+leader.address),
-	} {
-		if r.code == 0 || !strings.Contains(r.err, "cluster version 6") {
-			u.t.Errorf("%s: %+v", what, r)
+	u.await(fmt.Sprint("cluster version ", version), func() bool {
+		var status struct {
+			Version uint32 `json:"cluster_version"`
 		}
-	}
-	u.awaitVoters()
+		return u.decode(u.current, "status", &status) && status.Version == version
+	})
 }
 
-// expectTimes checks that a write of the release's client gets a time, or gets none.
-func (u *upgrade) expectTimes(areRecorded bool) {
+// expectPlans imports 300 keys, and takes that back. Only cluster version 6 does so in one transaction, and has `undo`.
+func (u *upgrade) expectPlans(isVersion6 bool) {
 	u.t.Helper()
-	u.await(fmt.Sprint("times to be recorded: ", areRecorded), func() bool {
-		var key struct {
-			At string `json:"modified_at"`
-		}
-		u.ask(u.release, "put timed v")
-		return u.decode(u.current, "get timed", &key) && (key.At != "") == areRecorded
-	})
+	var file []byte
+	for i := range 300 {
+		file = fmt.Appendf(file, "k%d: v\n", i)
+	}
+	if err := os.WriteFile(filepath.Join(u.dir, "plan.yaml"), file, 0o600); err != nil {
+		u.t.Fatal(err)
+	}
+	before := u.ask(u.release, "put plan/kept v")
+	var imported struct {
+		Atomic   bool
+		Revision uint64
+	}
+	if !u.decode(u.current, "import plan.yaml plan/", &imported) || imported.Atomic != isVersion6 {
+		u.t.Errorf("the import answers %+v", imported)
+	}
+	undo := u.run(u.current, fmt.Sprint("undo ", imported.Revision))
+	if (undo.code == 0) != isVersion6 || (!isVersion6 && !strings.Contains(undo.err, "cluster version 6")) {
+		u.t.Errorf("undo: %+v", undo)
+	}
+	u.ask(u.current, "revert plan/ "+before+" -prefix")
+	if left := u.ask(u.release, "list plan/ -count"); left != "1" {
+		u.t.Errorf("after the revert, the prefix has %s keys", left)
+	}
 }
 
 // expectRefusal checks that the release neither opens the data directory of a member nor joins the cluster.

@@ -107,6 +107,9 @@ type Lease struct {
 	Keys []string
 	// Ephemeral: WithTTL has made the lease. It is false on etcd, and on a member before kv 0.12.0.
 	Ephemeral bool
+	// GrantedAfter is the revision of the store when the lease was made. An ID can be used again, so a version of a key
+	// from this revision or an earlier one had another lease. It is 0 on etcd, and below cluster version 6.
+	GrantedAfter uint64
 }
 
 // Leases returns the leases by ID. One that is granted or ends during the call may be missing.
@@ -189,7 +192,7 @@ func (c *Client) listLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*
 func leaseOf(l *kvv1.LeaseStatus) Lease {
 	out := Lease{
 		ID: LeaseID(l.GetLease()), TTL: millis(l.GetTtlMs()), Remaining: millis(l.GetRemainingMs()),
-		KeyCount: l.GetKeyCount(), Ephemeral: l.GetEphemeral(),
+		KeyCount: l.GetKeyCount(), Ephemeral: l.GetEphemeral(), GrantedAfter: l.GetGrantedAfter(),
 	}
 	for _, k := range l.GetKeys() {
 		out.Keys = append(out.Keys, string(k))

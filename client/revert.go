@@ -128,7 +128,7 @@ func (c *Client) stateOfLease(ctx context.Context, then GetResult) (leaserule.So
 	old, began := then.KV, time.Now()
 	l, err := c.TimeToLive(ctx, old.Lease)
 	switch {
-	case !errors.Is(err, ErrLeaseNotFound):
+	case !errors.Is(err, ErrLeaseNotFound) && l.GrantedAfter < old.ModRevision: // a later lease may have the same ID
 		return leaserule.LeaseLives, began.Add(l.Remaining), err
 	case old.TTL == 0:
 		return leaserule.Expired, time.Time{}, nil

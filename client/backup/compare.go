@@ -79,7 +79,7 @@ type source struct {
 	expires time.Time
 	// ifEnded takes the place of the state LeaseLives if the lease turns out to have ended.
 	ifEnded leaserule.Source
-	// origin is the revision of the key that a move deletes.
+	// origin is the revision that has written the key of the source, if that was in this cluster.
 	origin uint64
 }
 

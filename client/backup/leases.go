@@ -74,14 +74,16 @@ func (f leaseFinder) verify(ctx context.Context, sources []*source) error {
 	calls.SetLimit(leaseCalls)
 	for id, sharing := range byLease {
 		calls.Go(func() error {
-			expires, err := f.ask(ctx, id)
+			began := time.Now()
+			l, err := f.ask(ctx, id)
 			for _, s := range sharing {
+				isAnother := l.GrantedAfter != 0 && l.GrantedAfter >= s.origin // a later lease has the same ID
 				switch {
-				case errors.Is(err, client.ErrLeaseNotFound):
+				case isAnother, errors.Is(err, client.ErrLeaseNotFound):
 					s.state = s.ifEnded
 				case errors.Is(err, client.ErrPermissionDenied):
-					s.state, s.expires = leaserule.HasTimeLeft, expires
-				default:
+					s.state, s.expires = leaserule.HasTimeLeft, began.Add(l.Remaining)
+				case err != nil:
 					return err
 				}
 			}
@@ -91,18 +93,17 @@ func (f leaseFinder) verify(ctx context.Context, sources []*source) error {
 	return calls.Wait()
 }
 
-// ask returns when a lease ends. Errors: ErrLeaseNotFound, and with the time ErrPermissionDenied if the caller may not
-// attach keys to the lease.
-func (f leaseFinder) ask(ctx context.Context, id client.LeaseID) (time.Time, error) {
+// ask returns a lease. Errors: ErrLeaseNotFound, and with the lease ErrPermissionDenied if the caller may not attach
+// keys to it.
+func (f leaseFinder) ask(ctx context.Context, id client.LeaseID) (client.Lease, error) {
 	if f.client == nil {
-		return time.Time{}, client.ErrLeaseNotFound
+		return client.Lease{}, client.ErrLeaseNotFound
 	}
-	began := time.Now()
 	l, err := f.client.TimeToLive(ctx, id)
 	if err == nil && l.KeyCount == 0 && !f.client.IsEtcd(ctx) { // only its owner learns the number of its keys
 		_, err = f.client.LeaseInfo(ctx, id)
 	}
-	return began.Add(l.Remaining), err
+	return l, err
 }
 
 // inChunks yields the elements of a sequence after complete has seen them. It holds back a part of them, so that

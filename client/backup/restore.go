@@ -68,7 +68,7 @@ func (p *Plan) savedSources(rd *Reader) iter.Seq2[source, error] {
 				s.state, s.expires = leaserule.HasTimeLeft, k.Expires
 			}
 			if head.ClusterID == p.Present.ClusterID { // elsewhere, the same ID is another lease
-				s.lease = k.Lease
+				s.lease, s.origin = k.Lease, k.ModRevision
 			}
 			if s.lease != 0 && k.TTL == 0 { // its owner may still renew it
 				s.state, s.ifEnded = leaserule.LeaseLives, leaserule.HasTimeLeft

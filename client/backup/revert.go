@@ -130,7 +130,7 @@ func (p *Plan) pastSource(d client.Difference) source {
 	case old == nil:
 		return source{key: d.Last.KV.Key}
 	}
-	s := source{key: old.Key, value: old.Value, lease: old.Lease}
+	s := source{key: old.Key, value: old.Value, lease: old.Lease, origin: old.ModRevision}
 	switch {
 	case old.Lease == 0:
 		s.state = leaserule.Plain

@@ -21,7 +21,7 @@ func (d *Difference) add(c Change, isSelected bool) {
 	d.Last = c.Item
 	if isSelected {
 		d.Selected = c.Item
-	} else if !c.Item.facts().leaseEnded {
+	} else if !c.Item.facts().leaseEnded && c.Item.Author() != byLease { // below version 6, only the author tells
 		d.Overwritten = true
 	}
 	if d.Detached == nil && d.Before != nil && d.Before.Lease != 0 && c.Item.Lease != d.Before.Lease {
@@ -106,6 +106,9 @@ func (v *View) Differences(
 // DifferencesOf is Differences for the keys that one revision has changed. It selects the changes of that revision. Of
 // the history, it visits only them and the later versions of their keys. Errors: those of ChangesOf.
 func (v *View) DifferencesOf(selected, revision uint64) ([]Difference, error) {
+	if revision > v.revision {
+		return nil, ErrFutureRevision
+	}
 	changes, err := v.ChangesOf(selected)
 	if err != nil {
 		return nil, err

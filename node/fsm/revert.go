@@ -34,11 +34,15 @@ func (t *txn) leaseForRevert(then, now *Item) (uint64, error) {
 	if then.Lease == 0 || t.state.version < kvv1.Version6 {
 		return 0, nil
 	}
-	isAlive, left := t.state.leases.get(then.Lease) != nil, then.timeLeft(t.stamp.time)
+	if now != nil && now.Lease == then.Lease {
+		return now.Lease, nil
+	}
+	l, left := t.state.leases.get(then.Lease), then.timeLeft(t.stamp.time)
+	isAlive := l != nil && l.grantedAfter < then.ModRevision // a later lease may have the same ID
 	switch {
 	case !isAlive && (left == 0 || t.state.wasRevoked(then)):
 		return 0, ErrLeaseNotFound
-	case now != nil && now.Lease != 0 && (now.Lease == then.Lease || !t.state.leases.get(now.Lease).ephemeral):
+	case now != nil && now.Lease != 0 && !t.state.leases.get(now.Lease).ephemeral:
 		return now.Lease, nil
 	case isAlive:
 		return t.lease(then.Lease, 0)

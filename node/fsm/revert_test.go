@@ -81,3 +81,51 @@ func TestRevertKeepsTheExpiry(t *testing.T) {
 		}
 	}
 }
+
+func revertAt(m *Machine, revision uint64, n int) error {
+	index, _ := m.Applied()
+	l := entry(index+1, must(revertCommand("k", revision)))
+	l.AppendedAt = time.Unix(0, minute(n))
+	return m.Apply(l).([]Result)[0].Err
+}
+
+func TestRevertJoinsNoOtherLeaseWithTheSameID(t *testing.T) {
+	deletion := &kvv1.Command{Op: &kvv1.Command_Delete{Delete: &kvv1.DeleteRequest{Key: []byte("k")}}}
+	other := &kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: []byte("other"), TtlMs: 9_000_000}}}
+	type commands = []*kvv1.Command
+	forAnHour, ended := putWith(&kvv1.PutRequest{TtlMs: 3_600_000}), ErrLeaseNotFound.Error()
+	granted := commands{grantOf(1), putWith(&kvv1.PutRequest{Lease: 1})}
+	for name, tt := range map[string]struct {
+		old, later commands
+		want       string
+	}{
+		"a TTL, then a grant":            {commands{forAnHour}, commands{deletion, grantOf(1)}, "50m0s"},
+		"a revoked TTL, then a grant":    {commands{forAnHour}, commands{revocationOf(1), grantOf(1)}, ended},
+		"a revoked grant, then a grant":  {granted, commands{revocationOf(1), grantOf(1)}, ended},
+		"a grant, then another's TTL":    {granted, commands{deletion, revocationOf(1), other}, ended},
+		"a grant, and the same again":    {granted, commands{deletion, revocationOf(1), grantOf(1)}, ended},
+		"the owner has registered again": {granted, append(commands{revocationOf(1)}, granted...), "granted 1"},
+	} {
+		m := New(Options{})
+		at(t, m, 1, append(commands{raiseTo(kvv1.Version6)}, tt.old...)...)
+		revision := m.Revision()
+		at(t, m, 2, tt.later...)
+		err := revertAt(m, revision, 11)
+		got := leaseOfK(m)
+		if err != nil {
+			got = err.Error()
+		}
+		if got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestKeptLeaseGetsNoNewTime(t *testing.T) {
+	m := New(Options{})
+	at(t, m, 1, raiseTo(kvv1.Version5), putWith(&kvv1.PutRequest{TtlMs: 3_600_000}))
+	at(t, m, 51, raiseTo(kvv1.Version6), putWith(&kvv1.PutRequest{KeepLease: true}))
+	if got := leaseOfK(m); got != "10m0s" {
+		t.Errorf("after an upgrade: %s left, want 10m0s", got)
+	}
+}

@@ -117,5 +117,9 @@ func (t *txn) kindOfLease(id uint64) leaseFacts {
 	// An ephemeral lease always has a key. If that key should have expired by now, somebody has renewed the lease, and
 	// the most that it can have left is its whole time.
 	attached := t.state.get([]byte(t.state.leases.keys(id, "", 1)[0]))
-	return leaseFacts{ttl: cmp.Or(attached.timeLeft(t.stamp.time), l.ttl)}
+	known := attached.stamp
+	if known.time != 0 && known.facts().ttl == 0 { // it is from cluster version 5, and had at most the whole time
+		known = known.with(leaseFacts{ttl: l.ttl})
+	}
+	return leaseFacts{ttl: cmp.Or(known.timeLeft(t.stamp.time), l.ttl)}
 }

@@ -56,6 +56,9 @@ func (s *KV) differences(
 	keys, unchanged := keysOf(req.GetRange()), 0
 	var found []fsm.Difference
 	if req.GetNextOnly() {
+		if err := mayUndo(auth.CallerOf(ctx), view, req.GetAfter()+1); err != nil {
+			return nil, nil, err
+		}
 		found, err = view.DifferencesOf(req.GetAfter()+1, req.GetRevision())
 	} else {
 		found, unchanged, err = view.Differences(keys, req.GetAfter(), req.GetRevision(), req.GetAuthor())
@@ -64,9 +67,6 @@ func (s *KV) differences(
 		return nil, nil, StateError(s.Machine, err)
 	}
 	if req.GetNextOnly() {
-		if err := mayUndo(auth.CallerOf(ctx), found); err != nil {
-			return nil, nil, err
-		}
 		found = slices.DeleteFunc(found, func(d fsm.Difference) bool { return !keys.Contains(d.Last.Key) })
 	}
 	page := &kvv1.DifferencesResponse{
@@ -89,9 +89,10 @@ func keysOf(r *kvv1.Range) fsm.Range {
 }
 
 // mayUndo returns an error unless the caller may read and write all keys of a revision. The error names none of them.
-func mayUndo(caller *auth.Caller, changed []fsm.Difference) error {
-	for _, d := range changed {
-		if caller.Authorize(&kvv1.RevertRequest{Key: []byte(d.Last.Key)}) != nil {
+func mayUndo(caller *auth.Caller, view *fsm.View, revision uint64) error {
+	changes, _ := view.ChangesOf(revision) // DifferencesOf meets the same error
+	for _, c := range changes {
+		if caller.Authorize(&kvv1.RevertRequest{Key: []byte(c.Item.Key)}) != nil {
 			return kverr.ErrPermissionDenied.Withf("you may not read and write all keys of that revision")
 		}
 	}

@@ -68,7 +68,8 @@ type KVClient interface {
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
 	// then. A version that had a lease returns to that lease. If the lease has ended, a version that was put with
 	// ttl_ms gets the time that it has left, and any other fails with LEASE_NOT_FOUND. A key that has a granted lease now
-	// keeps it, unless the old version had no lease. Below cluster version 6, a version with a lease fails with UPGRADING.
+	// keeps it, unless the old version had no lease. A return to the lease of another user fails with PERMISSION_DENIED.
+	// Below cluster version 6, a version with a lease fails with UPGRADING; a leader of kv 0.11.0 drops the lease.
 	Revert(ctx context.Context, in *RevertRequest, opts ...grpc.CallOption) (*RevertResponse, error)
 	// Compact drops the history before a revision.
 	Compact(ctx context.Context, in *CompactRequest, opts ...grpc.CallOption) (*CompactResponse, error)
@@ -300,7 +301,8 @@ type KVServer interface {
 	// Revert gives a key the value that it had at a revision, or deletes it if it did not exist
 	// then. A version that had a lease returns to that lease. If the lease has ended, a version that was put with
 	// ttl_ms gets the time that it has left, and any other fails with LEASE_NOT_FOUND. A key that has a granted lease now
-	// keeps it, unless the old version had no lease. Below cluster version 6, a version with a lease fails with UPGRADING.
+	// keeps it, unless the old version had no lease. A return to the lease of another user fails with PERMISSION_DENIED.
+	// Below cluster version 6, a version with a lease fails with UPGRADING; a leader of kv 0.11.0 drops the lease.
 	Revert(context.Context, *RevertRequest) (*RevertResponse, error)
 	// Compact drops the history before a revision.
 	Compact(context.Context, *CompactRequest) (*CompactResponse, error)

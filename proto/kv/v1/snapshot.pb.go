@@ -718,8 +718,10 @@ type SnapshotLease struct {
 	// Index of the entry with its checkpoint, 0 for none, and the time that it had left then. From format 6.
 	CheckpointIndex uint64 `protobuf:"varint,6,opt,name=checkpoint_index,json=checkpointIndex,proto3" json:"checkpoint_index,omitempty"`
 	RemainingMs     uint64 `protobuf:"varint,7,opt,name=remaining_ms,json=remainingMs,proto3" json:"remaining_ms,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As LeaseStatus.granted_after. From format 9.
+	GrantedAfter  uint64 `protobuf:"varint,8,opt,name=granted_after,json=grantedAfter,proto3" json:"granted_after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotLease) Reset() {
@@ -797,6 +799,13 @@ func (x *SnapshotLease) GetCheckpointIndex() uint64 {
 func (x *SnapshotLease) GetRemainingMs() uint64 {
 	if x != nil {
 		return x.RemainingMs
+	}
+	return 0
+}
+
+func (x *SnapshotLease) GetGrantedAfter() uint64 {
+	if x != nil {
+		return x.GrantedAfter
 	}
 	return 0
 }
@@ -1185,7 +1194,7 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12'\n" +
 	"\x0fdelete_revision\x18\x03 \x01(\x04R\x0edeleteRevision\x12!\n" +
-	"\fput_revision\x18\x04 \x01(\x04R\vputRevision\"\xd4\x01\n" +
+	"\fput_revision\x18\x04 \x01(\x04R\vputRevision\"\xf9\x01\n" +
 	"\rSnapshotLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +
@@ -1193,7 +1202,8 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x05owner\x18\x04 \x01(\x06R\x05owner\x12\x14\n" +
 	"\x05grant\x18\x05 \x01(\x04R\x05grant\x12)\n" +
 	"\x10checkpoint_index\x18\x06 \x01(\x04R\x0fcheckpointIndex\x12!\n" +
-	"\fremaining_ms\x18\a \x01(\x04R\vremainingMs\"\xb2\x01\n" +
+	"\fremaining_ms\x18\a \x01(\x04R\vremainingMs\x12#\n" +
+	"\rgranted_after\x18\b \x01(\x04R\fgrantedAfter\"\xb2\x01\n" +
 	"\x0fSnapshotSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\"\n" +
 	"\facknowledged\x18\x02 \x01(\x04R\facknowledged\x12\x1d\n" +

@@ -166,3 +166,22 @@ func TestKeyWithTheLeaseOfAnotherUserGetsItsTimeLeft(t *testing.T) {
 		}
 	})
 }
+
+// Whoever may write any key can grant a lease with the ID that an old version had.
+func TestOldVersionJoinsNoLaterLeaseWithTheSameID(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"revert p/a 2", "revert p/ 2 -prefix", "undo 3", "restore FILE"} {
+		testsched.Virtual(t, func(t *testing.T) {
+			s := openShop(t, func(*node.Config) {})
+			must(t, s.shell, "lease grant 1h -id 7; put p/a secret -lease 7")
+			line = strings.Replace(line, "FILE", s.saved("backup", "f.kv", ""), 1)
+			must(t, s.shell, "delete p/a; lease revoke 7")
+			bob := s.user("bob", client.Grants{Write: []string{"bob/"}})
+			orPanic(bob.GrantID(t.Context(), 7, 1000*time.Hour))
+			_, output := run(t, s.shell, line)
+			if keys := orPanic(bob.LeaseInfo(t.Context(), 7)).Keys; len(keys) > 0 {
+				t.Errorf("%s has attached %q to the lease of another user:\n%s", line, keys, output)
+			}
+		})
+	}
+}

@@ -53,7 +53,7 @@ type Origin struct {
 //  2. It refuses a line that is valid but probably a mistake, and remarks on other valid lines (mistaken.go, stars.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
 //  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
-//  5. It tells a person in plain words that two clusters have met (twoclusters.go).
+//  5. It tells a person in plain words that two clusters have met (../condition/twoclusters.go).
 func (l *Line) Run(ctx context.Context, unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.warnOfVariables()

@@ -70,11 +70,13 @@ var etcdLines = map[string]string{
 	"find": "find k", "copy": "copy k c", "move": "move k m", "compare": "compare k -rev $rev",
 	"backup": "backup $dir/$id.kv", "backup -verify": "backup $dir/in.kv", "restore": "restore $dir/in.kv",
 	"export": "export $dir/$id.json", "import -document": "export $dir/in.yaml; import $dir/in.yaml",
-	"import -prune": "import $dir/in.json app/", "revert -dry-run": "revert k $rev -prefix",
+	"import -prune": "import $dir/in.json app/", "watch -state": "watch k -count 1 -run true",
 	"transfer": "transfer n1", "load": "load 100", "check": "get k; check",
 
 	"backup -full": "", "backup -dir": "", "backup -keep": "", // see TestFullBackupOnEtcd
-	"edit": "", "compare -since": "", // they need a prompt; see TestPromptOnEtcd
+	"history -prefix": "", "history -since": "", "history -by": "", "revert -by": "", // see TestNoFolderHistoryOnEtcd
+	"move -exit-code": "",                       // a move always changes something
+	"edit":            "", "compare -since": "", // they need a prompt; see TestPromptOnEtcd
 	"import -key-field": "", // it needs a file of records; see the transcripts of package keys
 }
 
@@ -113,13 +115,39 @@ func linesOnEtcd(c *command.Command) []string {
 		}
 		base, special := etcdLines[c.Name+" -"+f.Name]
 		if !special {
-			base = line
+			base = cmp.Or(planOnEtcd(c.Name, f.Name), line)
 		}
 		if base != "" {
 			lines = append(lines, base+" -"+f.Name+" "+value)
 		}
 	}
 	return lines
+}
+
+// planOnEtcd returns the line to which a flag of a plan can be added, or "" for other flags.
+func planOnEtcd(name, flag string) string {
+	plan := map[string]string{
+		"import": "import $dir/in.json", "restore": "restore $dir/in.kv", "revert": "revert k $rev -prefix -as-is",
+		"copy": "copy k c", "move": "move k m",
+	}[name]
+	switch {
+	case plan == "":
+		return ""
+	case flag == "exit-code": // it finds nothing to change
+		return plan + "; " + plan + " -dry-run"
+	case flag == "prev":
+		return plan + " -dry-run"
+	case flag == "dry-run", flag == "if-rev", flag == "as-is":
+		return plan
+	}
+	return ""
+}
+
+func TestNoFolderHistoryOnEtcd(t *testing.T) {
+	t.Parallel()
+	address := etcdtest.Start(t, 1, nil).Addresses[0]
+	on(t, address, "put p/k 1; history p/ -prefix").expect(t, 1, "a watch from a revision")
+	on(t, address, "revert p/ 1 -prefix -by ann").expect(t, 1, "etcd")
 }
 
 func TestFullBackupOnEtcd(t *testing.T) {

@@ -23,9 +23,10 @@ var otherOnEtcd = []struct {
 	{regexp.MustCompile(`(?m)  (TIME ago|not recorded|MOMENT)|MOMENT(,)$`), "$2"},
 	{regexp.MustCompile(` for these keys, and reaches back to MOMENT`), ""},
 	{regexp.MustCompile(`no revision is known for that time: .*|etcd does not record times, .*`), "no such time"},
-	// The lease of a put with a TTL outlives its key, so a revert can return to it.
-	{regexp.MustCompile(`(?m)^(shop/job  1  6  3)  [24]$`), "$1"},
-	{regexp.MustCompile(` It cannot bring back 1 expiring key\.`), ""},
+	// The lease of a put with a TTL counts as granted, so a revert does not take a key from it.
+	{regexp.MustCompile(`(?m)^(shop/(job  1|worker  up)  6  3)  \d$`), "$1"},
+	// etcd has no `undo`, so the line for that is a revert.
+	{regexp.MustCompile(`To undo[:,].*`), "To undo"},
 	// The first notice may come before etcd has replayed the history.
 	{regexp.MustCompile(`(?m)^progress\t\d+$`), "progress"},
 	{regexp.MustCompile(`then: operation \d: an earlier operation writes the same key`), "the transaction writes a key twice"},

@@ -62,3 +62,18 @@ func TestRefusalAndStatusNameATimeThatCanBeRead(t *testing.T) {
 		}
 	})
 }
+
+// The archive loses the put of busy/once, so a later time stands for the revision before that put.
+func TestWatchShowsNoChangeFromBeforeItsTime(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 1, true, func(p *typist) {
+		p.agrees()
+		p.types("put quiet/k 1; put busy/once 1", 0)
+		time.Sleep(2 * time.Minute)
+		for i := range 60 {
+			p.types(fmt.Sprint("put busy/often ", i), 0)
+			time.Sleep(100 * time.Millisecond)
+		}
+		p.types("watch busy/once -from-rev 1m -count 1", print.ExitFailed, "a watch cannot begin")
+	}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes = 5, 20_000 })
+}

@@ -67,8 +67,11 @@ func (r run) last(n int) run {
 	return r
 }
 
-// folderOf returns a key up to its last slash, or "" if it has none.
-func folderOf(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
+// folderOf returns a key up to the last slash in its first maxFolderBytes, or "" if there is none.
+func folderOf(key string) string { return key[:strings.LastIndexByte(folderPart(key), '/')+1] }
+
+// folderPart returns the beginning of a key, which decides its folder.
+func folderPart(key string) string { return key[:min(len(key), maxFolderBytes)] }
 
 // KeyRange returns the range that has only one key.
 func KeyRange(key string) Range { return Range{key, key + "\x00"} }

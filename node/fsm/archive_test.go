@@ -215,20 +215,52 @@ func TestWhatOutlastsBusyKeys(t *testing.T) {
 // If the losses are merged to prefixes, they still cover each folder that has lost a change.
 func TestManyLossesHideNone(t *testing.T) {
 	t.Parallel()
-	m, padding := atVersion(t, kvv1.Version6), strings.Repeat("_", maxLossBytes/100)
+	m, padding := atVersion(t, kvv1.Version6), strings.Repeat("_", maxFolderBytes-20)
 	key := func(i int) string { return fmt.Sprint("busy/", i, padding, "/k") }
 	do(t, m, put("quiet/k", "v"))
-	for i := range 300 {
-		results(t, m, join(put(key(i), "v"), must(archiveCommand(m.Revision()+1, 2000, 0))))
+	const folders = 3 * maxLossBytes / maxFolderBytes
+	for i := range folders {
+		do(t, m, put(key(i), "v"))
+		if i%20 == 0 {
+			do(t, m, must(archiveCommand(m.Revision(), 2000, 0)))
+		}
 	}
 	v := restored(t, persisted(t, m)).View()
 	if size := v.archive.losses.bytes(); size > maxLossBytes || v.Reach(prefixed("quiet/")) != 1 {
 		t.Errorf("the losses have %d bytes, and quiet/ reaches back to %d", size, v.Reach(prefixed("quiet/")))
 	}
-	for i := range 300 {
+	for i := range folders {
 		changes, err := v.ChangesAfter(KeyRange(key(i)), 1)
 		if err == nil && len(slices.Collect(changes)) != 1 {
 			t.Errorf("the change of key %d is missing", i)
+		}
+	}
+}
+
+// A compaction copies the names of the folders that lose changes, and a read visits each folder around the beginning of
+// its range. The longest and deepest keys must not make that expensive, and their answers stay exact.
+func TestLongKeysHaveShortFolders(t *testing.T) {
+	t.Parallel()
+	m, deep := atVersion(t, kvv1.Version6), strings.Repeat("a/", 16_000)
+	key := func(i int) string { return fmt.Sprint(deep, i, "/k") }
+	for i := range 10 { // at the revisions 2 to 11
+		do(t, m, put(key(i), "v"))
+	}
+	do(t, m, must(archiveCommand(m.Revision(), 5*Overhead, 0)))
+	for _, m := range []*Machine{m, restored(t, persisted(t, m))} {
+		v, r := m.View(), Range{From: deep}
+		if n := len(slices.Collect(r.folders())); n > maxFolderBytes {
+			t.Errorf("a read visits %d folders", n)
+		}
+		if size := v.archive.losses.bytes(); size > maxFolderBytes+tombstoneOverhead {
+			t.Errorf("the losses have %d bytes", size)
+		}
+		if _, err := v.KeysIn(KeyRange(key(3)), 4); !errors.Is(err, ErrCompacted) {
+			t.Errorf("a read before a lost change has the error %v", err)
+		}
+		keys, err := v.KeysIn(r, 6)
+		if err != nil || keys.Count(r) != 5 || keys.Get([]byte(key(4))) == nil || keys.Get([]byte(key(5))) != nil {
+			t.Errorf("the keys at revision 6 are wrong: %v", err)
 		}
 	}
 }

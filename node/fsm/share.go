@@ -14,6 +14,9 @@ import (
 const (
 	// maxArchived bounds the number of archived changes, and so the time of a compaction.
 	maxArchived = 50_000
+	// maxFolderBytes bounds the name of a folder. So it bounds the time to sort folders, the memory for their losses,
+	// and the number of folders around a key.
+	maxFolderBytes = 512
 	// maxLossBytes bounds archive.losses, as maxTombstoneBytes bounds the tombstones of keys.
 	maxLossBytes = 1 << 20
 	// archiveAtOnce is the number of changes that are added in one step. It bounds the memory of that step.
@@ -86,7 +89,7 @@ func runsOf(changes []archived) []run {
 
 // isIn reports whether a key is in a folder. It is faster than folderOf.
 func isIn(folder, key string) bool {
-	name, ok := strings.CutPrefix(key, folder)
+	name, ok := strings.CutPrefix(folderPart(key), folder)
 	return ok && !strings.Contains(name, "/")
 }
 

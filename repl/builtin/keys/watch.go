@@ -70,6 +70,9 @@ var watch = &command.Command{
 			}
 			if from.time != nil { // the changes of that revision were made before the time
 				first++
+				if err := checkInHistory(ctx, env, first); err != nil {
+					return nil, err
+				}
 			} else if first > now.Revision+1 && !session.PrintsJSON(ctx) {
 				env.Warn(futureRevision(first, now.Revision))
 			}

@@ -85,6 +85,17 @@ func (w when) lookUp(ctx context.Context, env *command.Env) (revision uint64, me
 	return revision, fmt.Sprintf("%s, the store was at revision %d.", described, revision), nil
 }
 
+// checkInHistory refuses to begin a watch at a time before the history. Such a time may stand for an earlier revision
+// than the store had, so the watch could show a change from before that time. first is the revision after the time.
+func checkInHistory(ctx context.Context, env *command.Env, first uint64) error {
+	status, err := env.Client.Status(ctx, "")
+	if err != nil || first >= status.OldestRevision {
+		return err
+	}
+	const text = "a watch cannot begin at that time: the history for watches begins at revision %d"
+	return client.ErrCompacted.Withf(text, status.OldestRevision).WithRevision(status.OldestRevision)
+}
+
 // futureRevision tells a person that a watch begins at a revision which the store has not reached.
 func futureRevision(first, present uint64) string {
 	text := fmt.Sprintf("The store is at revision %d, so this watch shows nothing before revision %d.", present, first)

@@ -52,6 +52,7 @@ func TestRefusalAndStatusNameATimeThatCanBeRead(t *testing.T) {
 		since := regexp.MustCompile(`(?:reaches back to|history since) (\S+)`)
 		for line, code := range map[string]int{
 			"list prod/ -rev 4": print.ExitFailed, "revert prod/ 150m -prefix": print.ExitFailed, "status -o table": 0,
+			"revert prod/ 1000h -prefix": print.ExitFailed, // before the cluster began
 		} {
 			p.types(line, code)
 			if match := since.FindStringSubmatch(p.shown); match == nil {

@@ -54,7 +54,7 @@ var backupCommand = &command.Command{
 			if b.keys, err = rangeOf(command.First(args[1:])); err != nil {
 				return nil, err
 			}
-			if err := b.resolve(ctx, env); err != nil {
+			if err := b.resolve(ctx, env, b.keys); err != nil {
 				return nil, err
 			}
 			if args[0] == "-" {

@@ -49,10 +49,11 @@ var compareCommand = &command.Command{
 				c.from, c.to = args[0], args[len(args)-1]
 			}
 			var err error
+			keys := rangeOf(c.from, c.prefix || strings.HasSuffix(c.from, "/"))
 			if command.Given(f, "since") {
-				c.then, err = revisionSince(ctx, env, since)
+				c.then, err = revisionSince(ctx, env, since, keys)
 			} else {
-				c.then, err = rev.resolve(ctx, env)
+				c.then, err = rev.resolve(ctx, env, keys)
 			}
 			if err != nil {
 				return nil, err

@@ -55,7 +55,7 @@ var exportCommand = &command.Command{
 			if len(args) > 1 && prefix == "" {
 				return nil, refuseEmptyPrefix("export", "")
 			}
-			if err := r.resolve(ctx, env); err != nil {
+			if err := r.resolve(ctx, env, client.Prefix(prefix)); err != nil {
 				return nil, err
 			}
 			keyFlags := slices.Concat(r.words(), flagIf(isAsIs, asIs), flagIf(expiring != "", "-expiring", expiring))

@@ -43,7 +43,7 @@ var find = &command.Command{
 			if err := s.compile(command.First(args), *value, *regex); err != nil {
 				return nil, err
 			}
-			if err := r.resolve(ctx, env); err != nil {
+			if err := r.resolve(ctx, env, client.Prefix(s.key.Prefix)); err != nil {
 				return nil, err
 			}
 			return s.matches(ctx, env, r), nil

@@ -29,9 +29,9 @@ func (r *read) define(f *flag.FlagSet) {
 	f.StringVar(&r.at, "at", "", "read from `MEMBER`")
 }
 
-// resolve sets the revision that -rev stands for.
-func (r *read) resolve(ctx context.Context, env *command.Env) (err error) {
-	r.revision, err = r.asked.resolve(ctx, env)
+// resolve sets the revision that -rev stands for, for a read of some keys.
+func (r *read) resolve(ctx context.Context, env *command.Env, keys client.Range) (err error) {
+	r.revision, err = r.asked.resolve(ctx, env, keys)
 	return err
 }
 
@@ -65,7 +65,7 @@ func newGet(f *flag.FlagSet) command.Run {
 		if *all && (r.at != "" || *raw) {
 			return nil, command.Misuse("-all does not work with -at or -raw")
 		}
-		if err := r.resolve(ctx, env); err != nil {
+		if err := r.resolve(ctx, env, only(args[0])); err != nil {
 			return nil, err
 		}
 		if *all {

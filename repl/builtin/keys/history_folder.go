@@ -27,7 +27,7 @@ func (h *folderHistory) define(f *flag.FlagSet) {
 
 // read returns the changes of a prefix, in at most limit revisions unless that is 0.
 func (h folderHistory) read(ctx context.Context, env *command.Env, prefix string, limit int) (any, error) {
-	after, err := h.since.resolve(ctx, env)
+	after, err := h.since.resolve(ctx, env, client.Prefix(prefix))
 	if err != nil && !errors.Is(err, client.ErrCompacted) { // a time before the history stands for all that is kept
 		return nil, err
 	}

@@ -36,7 +36,7 @@ var list = &command.Command{
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			keys, err := rangeOf(command.First(args))
 			if err == nil {
-				err = r.resolve(ctx, env)
+				err = r.resolve(ctx, env, keys)
 			}
 			switch {
 			case err != nil:

@@ -87,7 +87,7 @@ func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, err
 	if err != nil {
 		return nil, err
 	}
-	revision, err := to.announce(ctx, env)
+	revision, err := to.announce(ctx, env, keys)
 	if errors.Is(err, client.ErrCompacted) && r.by != "" {
 		line := command.PasteLine(env.LineStart, []string{"history", keys.From}, []string{"-prefix", "-by", r.by})
 		err = kverr.Advise(err, "`"+line+"` shows the revisions. Give the last good one in place of the time.")
@@ -142,7 +142,7 @@ func explainAuthor(err error) error {
 
 // revertKey puts one key back.
 func revertKey(ctx context.Context, env *command.Env, key string, to when, yes bool) (any, error) {
-	revision, err := to.announce(ctx, env)
+	revision, err := to.announce(ctx, env, only(key))
 	if err != nil {
 		return nil, err
 	}

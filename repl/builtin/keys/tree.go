@@ -33,7 +33,7 @@ var tree = &command.Command{
 			if depth > 0 {
 				t.depth = int(min(depth, math.MaxInt32))
 			}
-			if err := r.resolve(ctx, env); err != nil {
+			if err := r.resolve(ctx, env, client.Prefix(t.prefix)); err != nil {
 				return nil, err
 			}
 			return t.branches(ctx, env, r), nil

@@ -64,7 +64,7 @@ var watch = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			first, err := from.announce(ctx, env)
+			first, err := from.announce(ctx, env, keys)
 			if err != nil {
 				return nil, err
 			}

@@ -45,8 +45,8 @@ func parseSince(text string) (when, error) {
 }
 
 // resolve returns the revision. For a time, it asks the leader, and a note after the answer says how it was understood.
-func (w when) resolve(ctx context.Context, env *command.Env) (uint64, error) {
-	revision, meaning, err := w.lookUp(ctx, env)
+func (w when) resolve(ctx context.Context, env *command.Env, keys client.Range) (uint64, error) {
+	revision, meaning, err := w.lookUp(ctx, env, keys)
 	if meaning != "" {
 		env.Note("%s", meaning)
 	}
@@ -55,8 +55,8 @@ func (w when) resolve(ctx context.Context, env *command.Env) (uint64, error) {
 
 // announce is resolve for a command that changes keys, or that runs for long. It says at once how a time was
 // understood, so that a person reads this before the question, and before anything is changed.
-func (w when) announce(ctx context.Context, env *command.Env) (uint64, error) {
-	revision, meaning, err := w.lookUp(ctx, env)
+func (w when) announce(ctx context.Context, env *command.Env, keys client.Range) (uint64, error) {
+	revision, meaning, err := w.lookUp(ctx, env, keys)
 	if meaning != "" {
 		env.Warn(meaning)
 	}
@@ -64,8 +64,10 @@ func (w when) announce(ctx context.Context, env *command.Env) (uint64, error) {
 }
 
 // lookUp returns the revision. For a time, it also returns a sentence such as "At 10:30 UTC, 5 h 10 min ago, the store
-// was at revision 3."
-func (w when) lookUp(ctx context.Context, env *command.Env) (revision uint64, meaning string, err error) {
+// was at revision 3." If the time is too old, the error says how far back the given keys reach.
+func (w when) lookUp(
+	ctx context.Context, env *command.Env, keys client.Range,
+) (revision uint64, meaning string, err error) {
 	if w.time == nil {
 		return w.revision, "", nil
 	}
@@ -78,6 +80,12 @@ func (w when) lookUp(ctx context.Context, env *command.Env) (revision uint64, me
 			env.Note("The time was read as %s.", described)
 		}
 		described = "At " + described
+	}
+	if errors.Is(err, client.ErrCompacted) { // the error names the oldest revision of any key, but these may be busy
+		_, refusal := countKeys(ctx, env, keys, read{revision: kverr.From(err).Revision})
+		if errors.Is(refusal, client.ErrCompacted) {
+			err = refusal
+		}
 	}
 	if err != nil {
 		return 0, "", err
@@ -107,8 +115,8 @@ func futureRevision(first, present uint64) string {
 
 // revisionSince is resolve for `compare -since`, which only reads. So if the cluster has no record of the time, a
 // prompt takes the best revision that it knows, and says which.
-func revisionSince(ctx context.Context, env *command.Env, w when) (uint64, error) {
-	revision, refusal := w.resolve(ctx, env)
+func revisionSince(ctx context.Context, env *command.Env, w when, keys client.Range) (uint64, error) {
+	revision, refusal := w.resolve(ctx, env, keys)
 	isTooOld := errors.Is(refusal, client.ErrCompacted)
 	if !isTooOld && !errors.Is(refusal, client.ErrUpgrading) && !errors.Is(refusal, client.ErrUnsupported) {
 		return revision, refusal

@@ -196,7 +196,7 @@ func TestLargeChangesHaveNoUndo(t *testing.T) {
 					p.pastes("")
 					p.types(fmt.Sprintf("expect list b/ -count == %d", c.b), 0)
 				}
-			}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes, c.Limits.MaxTxnOps = 300, 300_000, 64 })
+			}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes, c.Limits.MaxTxnOps = 300, 100_000, 64 })
 		})
 	}
 }

@@ -160,7 +160,8 @@ func TestKeyWithTheLeaseOfAnotherUserGetsItsTimeLeft(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		bob := s.shellOf(s.user("bob", grants))
 		must(t, bob, "copy p/a/ p/b/ -prefix; move p/a/ p/c/ -prefix")
-		s.expect("p/", map[string]string{"b/ttl": "v 3m", "b/plain": "v", "c/ttl": "v 3m", "c/plain": "v"}, "afterwards")
+		want := map[string]string{"b/ttl": "v 3m", "b/plain": "v", "c/ttl": "v 3m", "c/plain": "v"}
+		s.expect("p/", want, "afterwards")
 		if code, output := run(t, bob, "copy p/b/ q/ -prefix"); code == print.ExitOK {
 			t.Errorf("a user without a grant has copied keys:\n%s", output)
 		}

@@ -1,9 +1,12 @@
 package page
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -13,7 +16,7 @@ const mostBrowsed = 5000
 
 // query is what the person looks at in the browser of keys.
 type query struct {
-	Command string `json:"command"` // tree, find or history
+	Command string `json:"command"` // tree, find, history, or changes for those of a prefix
 	Word    []byte `json:"word"`    // its prefix, pattern or key
 	Value   string `json:"value"`   // for find
 	Regex   bool   `json:"regex"`   // for find
@@ -21,11 +24,25 @@ type query struct {
 	Limit   int    `json:"limit"`
 }
 
-// line returns the command of the shell for a query, and whether there is one. All that the person has typed is quoted.
-func (q query) line() (string, bool) {
-	if q.Command != "tree" && q.Command != "find" && q.Command != "history" || q.Limit < 1 || q.Limit > mostBrowsed {
-		return "", false
-	}
+// headLine comes before the other lines of history and changes.
+type headLine struct {
+	Head listHead `json:"head"`
+}
+
+// listHead is what holds for a whole answer.
+type listHead struct {
+	Argument    string `json:"argument,omitempty"`    // the key of a history, as a command must have it
+	Compacted   uint64 `json:"compacted,omitempty"`   // see client.RangeHistory
+	Unsupported bool   `json:"unsupported,omitempty"` // the cluster cannot tell the changes of a prefix
+}
+
+func (q query) isValid() bool {
+	isKnown := slices.Contains([]string{"tree", "find", "history", "changes"}, q.Command)
+	return isKnown && q.Limit >= 1 && q.Limit <= mostBrowsed
+}
+
+// line returns the command of the shell for a query. All that the person has typed is quoted.
+func (q query) line() string {
 	line := q.Command + " -limit " + strconv.Itoa(q.Limit)
 	if q.At != "" {
 		line += " -stale -at " + syntax.Quote(q.At)
@@ -36,7 +53,7 @@ func (q query) line() (string, bool) {
 	if q.Regex {
 		line += " -regex"
 	}
-	return line + " -- " + syntax.Quote(string(q.Word)), true
+	return line + " -- " + syntax.Quote(string(q.Word))
 }
 
 // browse answers a query as its command does with -o jsonl, line by line. An error is the last line. Unlike run, it
@@ -46,14 +63,23 @@ func (s *server) browse(w http.ResponseWriter, r *http.Request) {
 	if !read(w, r, &q) {
 		return
 	}
-	line, ok := q.line()
-	if !ok {
-		http.Error(w, "the query needs the command tree, find or history, and a limit up to "+strconv.Itoa(mostBrowsed), http.StatusBadRequest)
+	if !q.isValid() {
+		const text = "the query needs the command changes, tree, find or history, and a limit up to %d"
+		http.Error(w, fmt.Sprintf(text, mostBrowsed), http.StatusBadRequest)
 		return
 	}
-	w.Header().Set("Content-Type", linesOfJSON)
+	send := stream(w)
 	p := print.Printer{Out: flushing{w}, Format: print.JSONLines}
-	answer, err := s.env.Ask(r.Context(), line)
+	if q.Command == "changes" {
+		if err := sendChanges(r.Context(), s.env.Client, q, send); err != nil {
+			p.Error(err, "")
+		}
+		return
+	}
+	answer, err := s.env.Ask(r.Context(), q.line())
+	if err == nil && q.Command == "history" {
+		err = send(headLine{listHead{Argument: command.PasteArgument(string(q.Word))}})
+	}
 	if err == nil {
 		err = p.Value(answer, 0)
 	}

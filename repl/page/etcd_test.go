@@ -58,6 +58,8 @@ func TestPageOnEtcd(t *testing.T) {
 	w.Click(button("#keys", "users/…1 key"))
 	w.Click(button("#found ul", "1"))
 	w.shows("#versions", `now.*new.*old`)
+	w.Click(button("#versions", "Back"))
+	w.Wait(`!document.querySelector("#changes").checkVisibility()`)
 
 	w.Click(button("nav", "Cluster"))
 	etcd.Kill(int(leader[1] - '1'))

@@ -19,7 +19,7 @@ export {}
 `
 
 // sent has a value of each type that a route answers with.
-var sent = []any{frame{}, reply{}, candidate{}, ownValue{}, lessons.Chapter{}}
+var sent = []any{frame{}, reply{}, candidate{}, ownValue{}, lessons.Chapter{}, listHead{}, folderRevision{}}
 
 // renamed has the types that have another name in the page's modules, or a list of their values.
 var renamed = map[string]string{

@@ -1,17 +1,19 @@
-// The browser of keys: the folders of `tree`, the matches of `find`, and the `history` of a key. Each is read again
-// when the keys have changed.
+// The browser of keys: the folders of `tree`, the matches of `find`, the changes of a folder, and the `history` of a
+// key. Each is read again when the keys have changed.
+import { drawRevision, revertButton } from './changes.js'
 import { $, say, grouped } from './dom.js'
 import { h, render } from './render.js'
 import { browse } from './server.js'
 import { bytesOf, indented, textOf } from './text.js'
-import { exactTime } from './time.js'
+import { stampText } from './time.js'
 import { unreadable } from './values.js'
 
 /** @import { Content } from './render.js' */
+/** @import { Stamp } from './time.js' */
+/** @import { FolderRevision, ListHead } from './types.js' */
 /** @import { Source } from './values.js' */
 /** @typedef {import('./text.js').Data} Data */
 /** @typedef {{key: Data, folder?: boolean, keys?: number}} Row A line of `tree` or `find`. */
-/** @typedef {{modified_at: string | null, modified_by: string | null}} Stamp */
 /** @typedef {{type: string, value: Data | null, revision: number, lease: number | null} & Stamp} Version A line of `history`. */
 /** @typedef {{command: string, word: string, value?: string, regex?: boolean}} Query See browse.go. The word has a character per byte. */
 
@@ -20,7 +22,7 @@ import { unreadable } from './values.js'
 /** @type {HTMLInputElement} */ const value = $('#value')
 /** @type {HTMLInputElement} */ const regex = $('#regex')
 
-const firstRows = 100, firstVersions = 10
+const firstRows = 100, firstVersions = 10, firstRevisions = 20
 const mostRows = 4999 // the server allows one more
 const mostText = 100_000 // characters of a value
 
@@ -51,6 +53,8 @@ class Answer {
   asked
   /** @type {unknown[]} */
   lines = []
+  /** @type {ListHead} */
+  head = {}
   failure = ''
   state = '' // of the source, when the last read began
   at = '' // the member that it has asked
@@ -59,6 +63,7 @@ class Answer {
   isAwaited = false // the person has started that read
   isCanceled = false
   nextRead = 0 // the earliest time for a read that the page starts
+  none = 'No keys. '
 
   /** @param {HTMLElement} section */
   constructor(section) {
@@ -116,7 +121,12 @@ class Answer {
     this.drawStatus()
     const drawing = setInterval(() => this.lines === lines && this.draw(), leastPause)
     const request = { ...query, word: btoa(query.word), limit: limit + 1, at }
-    const failure = obstacle ?? (await browse(request, reading.signal, (/** @type {unknown} */ line) => lines.push(line)))
+    const take = (/** @type {{head?: ListHead}} */ line) => {
+      if (reading !== this.reading) return
+      if (line.head) this.head = line.head
+      else lines.push(line)
+    }
+    const failure = obstacle ?? (await browse(request, reading.signal, take))
     clearInterval(drawing)
     if (reading !== this.reading) return
     Object.assign(this, { lines, failure, reading: undefined, isCanceled: reading.signal.aborted })
@@ -133,7 +143,10 @@ class Answer {
     if (this.asked) render(this.status, this.statusOf(this.asked))
   }
 
-  /** @param {{query: Query, limit: number}} asked */
+  /**
+   * @param {{query: Query, limit: number}} asked
+   * @returns {Content}
+   */
   statusOf(asked) {
     const { query, limit } = asked
     if (this.reading && this.isAwaited)
@@ -146,7 +159,7 @@ class Answer {
     }
     const more = limit < mostRows ? button('Show more', readMore) : 'Search for the others.'
     return [
-      this.lines.length === 0 && (query.command === 'find' ? 'Nothing matches. ' : 'No keys. '),
+      this.lines.length === 0 && (query.command === 'find' ? 'Nothing matches. ' : this.none),
       query.command === 'find' && !query.regex && /(?<!\\)\[/.test(query.word) && aboutSets,
       this.lines.length > limit && [`The first ${grouped(limit)}. `, more, ' '],
       source.isCostly && this.state !== source.state ? ['The keys may have changed. ', again] : source.doubt,
@@ -154,7 +167,39 @@ class Answer {
   }
 }
 
-const found = new Answer($('#found')), versions = new Answer($('#versions'))
+/** The changes of a folder. No member tells them from its own state, so they wait while the keys are in doubt. */
+class Changes extends Answer {
+  none = 'No changes. '
+
+  keepUp() {
+    if (source.doubt) this.read(false)
+    else super.keepUp()
+  }
+
+  /** @param {boolean} isAwaited */
+  async read(isAwaited) {
+    if (!source.doubt) return super.read(isAwaited)
+    this.reading?.abort()
+    Object.assign(this, { reading: undefined, state: '' })
+    this.drawStatus()
+  }
+
+  /** @param {{query: Query, limit: number}} asked */
+  statusOf(asked) {
+    if (source.doubt) return 'New changes appear once a leader is in contact with a majority, and no messages are held.'
+    const { compacted } = this.head
+    const isAtEnd = !this.failure && !(this.reading && this.isAwaited) && this.lines.length <= asked.limit
+    const gone = `Older changes are gone: the history begins after revision ${compacted}.`
+    return [super.statusOf(asked), isAtEnd && compacted !== undefined && gone]
+  }
+
+  draw() {
+    super.draw()
+    $('#browser').classList.toggle('without-changes', this.head.unsupported === true)
+  }
+}
+
+const found = new Answer($('#found')), versions = new Answer($('#versions')), changes = new Changes($('#changes'))
 
 /**
  * Keeps the open lists up to date.
@@ -165,6 +210,7 @@ export function readFrom(latest) {
   source = latest
   found.keepUp()
   versions.keepUp()
+  changes.keepUp()
   if (versions.isCurrent() !== wasCurrent) versions.draw()
 }
 
@@ -185,6 +231,14 @@ function openFolder(path) {
   const nameOf = (/** @type {number} */ i) => textOf(path[i].slice(path[i - 1]?.length))
   showPath(path.map((_, i) => button(nameOf(i), () => openFolder(path.slice(0, i + 1)), { translate: 'no' })))
   found.show({ command: 'tree', word: path.at(-1) ?? '' }, firstRows, (/** @type {Row} */ row) => drawRow(row, path))
+  showChanges(path.at(-1) ?? '')
+}
+
+/** @param {string} prefix */
+function showChanges(prefix) {
+  render($('#changes h3'), 'Changes of ', prefix ? h('bdi', {}, `${textOf(prefix)}…`) : 'all keys')
+  const drawLine = (/** @type {FolderRevision} */ row) => drawRevision(row, openKey)
+  changes.show({ command: 'changes', word: prefix }, firstRevisions, drawLine)
 }
 
 /** @param {Content} steps */
@@ -193,15 +247,6 @@ function showPath(steps) {
   render($('#path'), button('All keys', () => openFolder([])), steps)
   if (hadFocus) $('#path button:last-of-type').focus()
   closeKey()
-}
-
-/**
- * Says when a version was written, in the browser's zone, and by whom.
- * @param {Stamp} stamp
- */
-function stampText({ modified_at: at, modified_by: by }) {
-  if (!at) return 'time not recorded'
-  return exactTime(at) + (by ? ` by ${by}` : '')
 }
 
 /**
@@ -214,11 +259,13 @@ function drawVersion(version, index) {
   const bytes = bytesOf(value ?? ''), text = textOf(bytes.slice(0, mostText), true)
   const age = index ? '' : versions.isCurrent() ? 'now' : 'last known'
   const facts = [age, `revision ${revision}`, type === 'delete' ? 'deleted' : `${grouped(bytes.length)} B`, lease ? 'with a lease' : '']
-  const title = [...facts, stampText(version)].filter(Boolean).join(' · ')
+  const stamp = h('span', { class: 'stamp' }, stampText(version))
+  const title = h('span', {}, `${facts.filter(Boolean).join(' · ')} · `, stamp)
   if (type === 'delete') return h('li', { key: revision, class: 'deleted' }, title)
   const shown = bytes.length > mostText ? `${text}…\n(get KEY -raw in the shell prints all of it)` : indented(text)
-  const summary = h('summary', {}, h('span', {}, title), h('code', {}, text.slice(0, 200)))
-  return h('li', { key: revision }, h('details', { open: index === 0 }, summary, h('pre', {}, shown)))
+  const summary = h('summary', {}, title, h('code', {}, text.slice(0, 200)))
+  const details = h('details', { open: index === 0 }, summary, h('pre', {}, shown))
+  return h('li', { key: revision }, details, index > 0 && revertButton(versions.head.argument ?? '', revision))
 }
 
 /** @param {string} key */
@@ -253,10 +300,12 @@ form.addEventListener('submit', event => {
   showPath(h('small', {}, 'search'))
   const query = { command: 'find', word: bytesOf(pattern.value), value: value.value, regex: regex.checked }
   found.show(query, firstRows, (/** @type {Row} */ row) => drawRow(row, []))
+  showChanges(regex.checked ? '' : query.word.replace(/[*?[\\].*/s, '')) // up to the first wildcard
 })
 $('#back').addEventListener('click', closeKey)
 addEventListener('tab', () => {
   if ($('#browser').checkVisibility()) return
   found.close()
+  changes.close()
   closeKey()
 })

@@ -11,3 +11,14 @@ export function exactTime(at) {
   const offset = (east < 0 ? '-' : '+') + new Date(Math.abs(east)).toISOString().slice(11, 16)
   return new Date(millis + east).toISOString().replace('Z', east === 0 ? 'Z' : offset)
 }
+
+/** @typedef {{modified_at?: string | null, modified_by?: string | null}} Stamp */
+
+/**
+ * Says when a version was written, in the browser's zone, and by whom.
+ * @param {Stamp} stamp
+ */
+export function stampText({ modified_at: at, modified_by: by }) {
+  if (!at) return 'time not recorded'
+  return exactTime(at) + (by ? ` by ${by}` : '')
+}

@@ -74,6 +74,22 @@ export {}
  */
 
 /**
+ * @typedef {object} ListHead See page.listHead.
+ * @property {string} [argument]
+ * @property {number} [compacted]
+ * @property {boolean} [unsupported]
+ */
+
+/**
+ * @typedef {object} FolderRevision See page.folderRevision.
+ * @property {number} revision
+ * @property {string} [modified_at]
+ * @property {string} [modified_by]
+ * @property {NamedKeys} put
+ * @property {NamedKeys} deleted
+ */
+
+/**
  * @typedef {object} Member See page.member.
  * @property {string} name
  * @property {string} state
@@ -270,6 +286,12 @@ export {}
  * @property {number} minutes
  * @property {number} nodes
  * @property {boolean} done
+ */
+
+/**
+ * @typedef {object} NamedKeys See page.namedKeys.
+ * @property {number} count
+ * @property {string[]} [first]
  */
 
 /**

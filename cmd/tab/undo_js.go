@@ -17,11 +17,12 @@ import (
 // line.
 func extendUndo(undo *command.Command) {
 	undo.Help = "Take back the last command, or the changes of one revision."
-	undo.More = "`undo` alone takes the whole cluster back to the moment before the last command that changed something:\n" +
-		"its nodes, disks, messages and clock, and the lesson. Commands that change nothing, such as get and why, are\n" +
-		"skipped. Type undo again to go further back. The button Undo and the key U do the same. Only the playground\n" +
-		"in a browser tab has this form.\n\n" +
-		"`undo REV` is an ordinary write, which takes back the changes of one revision, as in any cluster.\n" + undo.More
+	undo.More = "`undo` alone takes the whole cluster back to the moment before the last command that changed\n" +
+		"something: its nodes, disks, messages and clock, and the lesson. Commands that change nothing, such as\n" +
+		"get and why, are skipped. Type undo again to go further back. The button Undo and the key U do the same.\n" +
+		"Only the playground in a browser tab has this form.\n\n" +
+		"`undo REV` is an ordinary write, which takes back the changes of one revision, as in any cluster.\n" +
+		undo.More
 	withRevision := undo.New
 	undo.New = func(f *flag.FlagSet) command.Run {
 		run := withRevision(f)

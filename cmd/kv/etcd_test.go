@@ -72,7 +72,7 @@ var etcdLines = map[string]string{
 	"export": "export $dir/$id.json", "import -document": "export $dir/in.yaml; import $dir/in.yaml",
 	"import -prune": "import $dir/in.json app/", "watch -state": "watch k -count 1 -run true",
 	"revert -prefix": "revert k $rev -as-is",
-	"transfer": "transfer n1", "load": "load 100", "check": "get k; check",
+	"transfer":       "transfer n1", "load": "load 100", "check": "get k; check",
 
 	"backup -full": "", "backup -dir": "", "backup -keep": "", // see TestFullBackupOnEtcd
 	"history -prefix": "", "history -since": "", "history -by": "", "revert -by": "", // see TestNoFolderHistoryOnEtcd

@@ -40,7 +40,8 @@ func TestInitFrom(t *testing.T) {
 	kv(t, env, "get", "b/lock", "-credentials", user).expect(t, 0, "held")
 	kv(t, env, "revert", "b/lock", "3", "-credentials", user).expect(t, 1, "compacted") // the backup lacks that write
 	kv(t, env, "delete", "b/lock").expect(t, 0)
-	kv(t, env, "revert", "b/lock", "2", "-credentials", user).expect(t, 2, "put b/lock held -ttl 1h")
+	kv(t, env, "revert", "b/lock", "2", "-credentials", user).expect(t, 0)
+	kv(t, env, "get", "b/lock", "-o", "json").expect(t, 0, `"value":"held"`, `"lease_id":"`)
 	kv(t, env, "health").expect(t, 0, "the last full one")
 	kv(t, env, "whoami").expect(t, 1, "$KV_SECRET_FILE")
 

@@ -19,6 +19,9 @@ history a/1
 watch a/ -from-rev 2 -count 1
 txn 'put a/2 y'
 revert a/1 2
+set r = put a/mistake 1
+history a/ -prefix
+undo $r
 tree
 find 'a/*'
 copy a/1 b/1

@@ -139,12 +139,12 @@ func Seconds(text string) (time.Duration, error) {
 
 // Since parses the time from which a command looks at the past. A bare number is seconds before now.
 func Since(text string) (moment.Time, error) {
-	const mostSeconds = 1e9 * time.Second // Unix time has been above that since 2001
+	const longest = 1e9 * time.Second // Unix time has been above that since 2001
 	ago, err := Seconds(text)
 	switch {
 	case err != nil:
 		return moment.Parse(text)
-	case ago > mostSeconds && bareNumber.MatchString(text):
+	case ago > longest && bareNumber.MatchString(text):
 		return moment.Time{}, fmt.Errorf("a number means seconds before now; for a Unix time, write @%s", text)
 	}
 	return moment.Time{Ago: ago}, nil

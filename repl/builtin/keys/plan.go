@@ -243,7 +243,7 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 	var advice string
 	switch {
 	case errors.Is(err, backup.ErrIncomplete):
-		err, advice = r.leftOut(ctx, result)
+		advice, err = r.leftOut(ctx, result)
 	case errors.Is(err, client.ErrConflict) && r.ifRevision == 0:
 		advice = "To try again: `" + r.line(flagIf(r.yes, "-y")...) + "`"
 	case errors.Is(err, client.ErrConflict):
@@ -266,7 +266,7 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 }
 
 // leftOut returns the error that names the keys which a run has left out, and the advice for them.
-func (r *planRun) leftOut(ctx context.Context, result backup.Result) (_ error, advice string) {
+func (r *planRun) leftOut(ctx context.Context, result backup.Result) (advice string, _ error) {
 	var problems, ways []string
 	p := r.plan
 	if p.Overwritten > 0 {
@@ -289,7 +289,7 @@ func (r *planRun) leftOut(ctx context.Context, result backup.Result) (_ error, a
 	if r.rescue.isSaved() {
 		ways = append(ways, "The source stays saved in "+r.rescue.file+".")
 	}
-	return client.ErrConflict.Withf("%s", strings.Join(problems, "; ")), strings.Join(ways, " ")
+	return strings.Join(ways, " "), client.ErrConflict.Withf("%s", strings.Join(problems, "; "))
 }
 
 func describeMissing(count uint64, first []string) string {

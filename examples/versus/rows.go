@@ -34,7 +34,8 @@ const (
 	leases     = "call GrantID"
 	leasedKeys = "kv lease grant 1h -id 1; call Put, one lease"
 	largeValue = "yes | head -c $N >value"
-	oneChange  = keys + `; kv put "$KEY" changed >changed` // the file has the revision of that change
+	// oneChange leaves the revision of the change in the file changed, and a time shortly before it in the file time.
+	oneChange = keys + `; sleep 1; date +@%s >time; kv put "$KEY" changed >changed`
 )
 
 // The goals compare these rows.
@@ -45,7 +46,7 @@ const (
 	mirrorRow, mirrorChangesRow      = "call Mirror", "call Mirror, changes"
 	updateRow                        = "call Update"
 
-	sinceRow  = "read r <changed; kv compare k/ -prefix -since $((r-1)) || test $? = 1"
+	sinceRow  = "read t <time; kv compare k/ -prefix -since $t >found || test -s found"
 	revertRow = "read r <changed; kv revert k/ $((r-1)) -prefix -y"
 	deleteRow = "kv delete k/ -prefix -y"
 )

@@ -1,5 +1,6 @@
 // The page's part of undo. The worker sets the cluster back. The page says so in its output, shows the commands that
 // run again, and forgets what the later commands have left in the link and in the list of finished lessons.
+import { outdateLists } from '../../../repl/page/web/browser.js'
 import { start } from '../../../repl/page/web/output.js'
 import { forgetFinishedSince } from './finished.js'
 import { answer, interceptCommands, lineOf, post, rejoin, worker } from './host.js'
@@ -39,6 +40,7 @@ function follow({ id, line }, { step, ended, revived }) {
     if (lineOf(request) === undefined) answer(request.id, { status: gone })
     else conclude(request.id, 'Undo has gone back to before this command.', 0)
   }
+  outdateLists() // one of those requests may have been the read of a list, which then lacks lines
   const again = revived.map(command => `\n${titleOf(command)} was still running then, and runs again.`)
   for (const command of revived) {
     rejoin(command)

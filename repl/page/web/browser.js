@@ -214,6 +214,11 @@ export function readFrom(latest) {
   if (versions.isCurrent() !== wasCurrent) versions.draw()
 }
 
+/** Lets the open lists read again, although the keys seem to be the same. */
+export function outdateLists() {
+  for (const list of [found, versions, changes]) list.state = ''
+}
+
 /**
  * @param {Row} row
  * @param {string[]} path The folders that lead to the row, from the top.

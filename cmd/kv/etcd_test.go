@@ -60,7 +60,7 @@ func errOf[T any](_ T, err error) error { return err }
 var etcdValues = map[string]string{
 	"KEY": "k", "PREFIX": "k", "VALUE": "v", "MEMBER": "n1", "REV": "$rev", "ID": "$id", "TIME": "1h", "TTL": "1h", "N": "1",
 	"FIELD": "value", "NAME": "utf-8", "MIX": "put=1,txn=1", "FILE": "$dir/in.json",
-	"TEXT": "3", "PROGRAM": "true", "FORMAT": "json",
+	"TEXT": "3", "PROGRAM": "true", "FORMAT": "json", "WHAT": "skip",
 }
 
 // etcdLines are the exceptions to lineOnEtcd: by command, or by command and flag. An empty one is not run.

@@ -5,6 +5,7 @@ go 1.27.4
 
 toolchain go1.27.5
 
+// nfpm stays at 2.49.1. Its release 2.49.2 needs an untagged commit of github.com/anchore/ar, which could not be fetched.
 tool github.com/goreleaser/nfpm/v2/cmd/nfpm
 
 require (

@@ -49,7 +49,7 @@ func init() { route.OfClient = func(c any) *route.Router { return c.(*Client).ro
 //
 // Dial does not connect yet. It returns ErrInvalid for a malformed address, option or credentials file.
 func Dial(addresses []string, opts ...Option) (*Client, error) {
-	defaults := config{Config: route.Config{Timeout: route.DefaultTimeout, Logger: slog.New(slog.DiscardHandler)}}
+	defaults := config{Timeout: route.DefaultTimeout, Logger: slog.New(slog.DiscardHandler)}
 	cfg, err := defaults.with(opts)
 	if err != nil {
 		return nil, err

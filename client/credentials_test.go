@@ -23,7 +23,7 @@ func TestCheckRenewal(t *testing.T) {
 		t.Fatal(err, otherErr)
 	}
 	issue := func(ca *auth.CA, user string, key any, at time.Duration) *x509.Certificate {
-		leaf, err := ca.Issue(auth.Subject{Identity: pki.Identity{Kind: pki.User, Name: user}, Key: key, Lifetime: 90 * day}, now.Add(at))
+		leaf, err := ca.Issue(auth.Subject{Kind: pki.User, Name: user, Key: key, Lifetime: 90 * day}, now.Add(at))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func TestRenewalKeepsTheTimeOfTheFile(t *testing.T) {
 	now, key := time.Now(), pki.NewKey()
 	ca, err := auth.NewCA("kv", now)
 	must(err)
-	alice := auth.Subject{Identity: pki.Identity{Kind: pki.User, Name: "alice"}, Key: key.Public(), Lifetime: time.Hour}
+	alice := auth.Subject{Kind: pki.User, Name: "alice", Key: key.Public(), Lifetime: time.Hour}
 	old, err := ca.Issue(alice, now)
 	must(err)
 	renewed, err := ca.Issue(alice, now.Add(time.Minute))

@@ -35,7 +35,7 @@ func TestCommandListsHaveNoSpareRoom(t *testing.T) {
 // answering returns the condition of a cluster whose members answer, of which the first one has a role. change may be
 // nil.
 func answering(role client.Role, change func(*condition.Condition), names ...string) condition.Condition {
-	c := condition.Condition{ClusterName: "lab", Quorum: condition.Quorum{Voters: len(names), Reachable: len(names)}}
+	c := condition.Condition{ClusterName: "lab", Voters: len(names), Reachable: len(names)}
 	for _, name := range names {
 		c.Members = append(c.Members, condition.Member{Name: name, Voter: true, InContact: true})
 	}

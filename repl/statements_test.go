@@ -123,7 +123,7 @@ func (o *onlooker) open(options ...grpc.DialOption) string {
 // cause runs commands in another terminal or waits, and returns the news that has appeared since the last call.
 func (o *onlooker) cause(line string) string {
 	o.t.Helper()
-	for _, step := range strings.Split(line, "; ") {
+	for step := range strings.SplitSeq(line, "; ") {
 		if pause, err := time.ParseDuration(strings.TrimPrefix(step, "wait ")); err == nil {
 			time.Sleep(pause)
 		} else if _, err := o.driver.Ask(o.t.Context(), step); err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -180,9 +181,7 @@ func writers(t *testing.T, ctx context.Context, c *client.Client, keys int) func
 		running.Wait()
 		written := map[string]string{}
 		for _, m := range all {
-			for k, v := range m {
-				written[k] = v
-			}
+			maps.Copy(written, m)
 		}
 		return written
 	}
@@ -243,7 +242,7 @@ func TestBackupFromOneSurvivor(t *testing.T) {
 			t.Error("a member without a majority gives a full backup its revision and users, which may be old")
 		}
 		file.Reset()
-		s, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Read: backup.Read{Stale: true, At: survivor}})
+		s, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Stale: true, At: survivor})
 		if err != nil || s.StaleAt != survivor {
 			t.Fatalf("%+v, %v", s, err)
 		}

@@ -158,7 +158,7 @@ type change struct {
 
 // changeOf decides what the plan does with a key.
 func (p *Plan) changeOf(each pair) change {
-	c := change{Difference: Difference{Key: each.key}, source: each.source, target: each.target()}
+	c := change{Key: each.key, source: each.source, target: each.target()}
 	if each.found != nil {
 		c.ModRevision, c.Prev, c.PrevLease = each.found.ModRevision, each.found.Value, each.found.Lease
 	}

@@ -159,7 +159,7 @@ func TestBackupOfPastRevision(t *testing.T) {
 	m.remove("k0")
 	m.breakEvery = 2
 	var file strings.Builder
-	s, err := backup.Write(t.Context(), m, &file, backup.Options{Read: backup.Read{Revision: 3}})
+	s, err := backup.Write(t.Context(), m, &file, backup.Options{Revision: 3})
 	if err != nil || s.Revision != 3 || s.Count != 3 || m.scans != 2 || !strings.Contains(file.String(), `"revision":3,`) {
 		t.Errorf("%+v, %v, %d scans", s, err, m.scans)
 	}

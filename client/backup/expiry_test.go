@@ -189,7 +189,7 @@ func TestBackupOfKeyThatIsPutAgain(t *testing.T) {
 		if s := must(backup.Write(t.Context(), backup.Of(c), io.Discard, backup.Options{})); s.Count != 1 || first {
 			t.Errorf("the backup has %+v; put again: %t", s, !first)
 		}
-		past := backup.Options{Read: backup.Read{Revision: before}}
+		past := backup.Options{Revision: before}
 		if s := must(backup.Write(t.Context(), backup.Of(c), io.Discard, past)); s.Count != 1 {
 			t.Errorf("the backup of a version that was overwritten before its expiry has %+v", s)
 		}
@@ -240,7 +240,7 @@ func TestStaleBackupHasExpiry(t *testing.T) {
 		put(t, c, "token", "v", 1)
 		left := func() time.Duration {
 			var file bytes.Buffer
-			o := backup.Options{Read: backup.Read{Stale: true, At: p.Addresses[0]}}
+			o := backup.Options{Stale: true, At: p.Addresses[0]}
 			must(backup.Write(t.Context(), backup.Of(c), &file, o))
 			for k := range must(backup.NewReader(&file)).Keys() {
 				return time.Until(k.Expires).Round(5 * time.Second)

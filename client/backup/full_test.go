@@ -42,7 +42,7 @@ type peers struct {
 // startPeers starts empty nodes. secret is "" for open ones.
 func startPeers(tb testing.TB, count int, secret string, tune func(*node.Config)) *peers {
 	tcp := testsched.TCP(tb)
-	p := &peers{tb: tb, Init: node.Init{SecretFile: secret, Network: tcp.Network}}
+	p := &peers{tb: tb, SecretFile: secret, Network: tcp.Network}
 	var listeners []net.Listener
 	for i := range count {
 		listeners = append(listeners, must(tcp.Listen("127.0.0.1:0")))
@@ -291,8 +291,8 @@ func TestFullBackupRefusesOtherOptions(t *testing.T) {
 		st := backup.Of(p.dial())
 		for _, o := range []backup.Options{
 			{Full: true, Keys: client.Prefix("a")},
-			{Full: true, Read: backup.Read{Revision: 1}},
-			{Full: true, Read: backup.Read{Stale: true}},
+			{Full: true, Revision: 1},
+			{Full: true, Stale: true},
 		} {
 			if _, err := backup.Write(t.Context(), st, io.Discard, o); !errors.Is(err, client.ErrInvalid) {
 				t.Errorf("%+v: %v", o, err)

@@ -55,7 +55,7 @@ func spooledOf(e entry) spooled {
 		s.expires = time.UnixMilli(int64(expires))
 	}
 	s.origin = next()
-	c := change{Difference: Difference{Kind: Kind(e.tag), Key: e.key, ModRevision: e.number}, source: s}
+	c := change{Kind: Kind(e.tag), Key: e.key, ModRevision: e.number, source: s}
 	c.target, c.PrevLease, c.Lease = leaserule.Target(next()), client.LeaseID(next()), client.LeaseID(next())
 	c.KeepsLease = next() == 1
 	grows := next() == 1

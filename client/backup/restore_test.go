@@ -290,7 +290,7 @@ func TestBackupOfRestartedMember(t *testing.T) {
 		}
 		start(member)
 		var file bytes.Buffer
-		stale := backup.Options{Read: backup.Read{Stale: true}}
+		stale := backup.Options{Stale: true}
 		if _, err := backup.Write(t.Context(), backup.Of(c), &file, stale); err == nil || !strings.Contains(err.Error(), "has not loaded its keys") || file.Len() > 0 {
 			t.Fatalf("%v, %q", err, file.String())
 		}
@@ -325,7 +325,7 @@ func TestBackupOfMemberThatRestartsMeanwhile(t *testing.T) {
 		}))
 		must(c.Put(t.Context(), "k", nil))
 		var file bytes.Buffer
-		_, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Read: backup.Read{Stale: true}})
+		_, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Stale: true})
 		if err == nil || !strings.Contains(err.Error(), "has just restarted") || file.Len() > 0 {
 			t.Errorf("%v, %q", err, file.String())
 		}

@@ -52,7 +52,7 @@ func (q *queue) enter(ctx context.Context, value []byte, wait bool) error {
 	if s.Err() != nil {
 		return s.Err()
 	}
-	call := &entry{place: place{key: queuekey.New(q.name, uint64(s.lease), s.keys.Add(1))}}
+	call := &entry{key: queuekey.New(q.name, uint64(s.lease), s.keys.Add(1))}
 	bound, cancel := s.bind(ctx)
 	defer cancel()
 	if err := s.reason(q.await(bound, call, value, wait)); err != nil {

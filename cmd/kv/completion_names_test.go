@@ -60,7 +60,7 @@ func (k *keyboard) keysFor(text, quote string) string {
 	if k.shell == "fish" || k.shell == "kv" {
 		escaped = strings.TrimSuffix(escaped, "`")
 	}
-	for _, c := range strings.Split(text, "") {
+	for c := range strings.SplitSeq(text, "") {
 		// bash takes a bare @ after \( or \; for the start of a command, and does not ask kv.
 		seemsCommand := k.shell == "bash" && c == "@" && strings.TrimRight(keys, ";|&{(`") != keys
 		// kv refuses a backslash that escapes nothing.

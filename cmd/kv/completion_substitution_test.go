@@ -47,7 +47,7 @@ func TestTabInSubstitutions(t *testing.T) {
 		{typed: "set x (kv get run.\t)", want: "get|run.$(touch ran)", only: "fish"},
 		{typed: "set x (kv get \"run.\t)", want: "get|run.$(touch ran)", only: "fish"},
 	}
-	for _, shell := range strings.Fields(otherShells) {
+	for shell := range strings.FieldsSeq(otherShells) {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
 			k := newKeyboard(t, shell, anyUTF8)

@@ -31,8 +31,8 @@ type argumentsKey struct{}
 func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *startadvice.Advisor {
 	c := n.cfg
 	typed := startadvice.Line{
-		Place: startadvice.Place{KVPort: c.KVPort, RaftPort: c.RaftPort, DataDir: c.DataDir},
-		Name:  c.Name, Bootstrap: c.Bootstrap, Join: n.join, HasToken: c.Token != "",
+		KVPort: c.KVPort, RaftPort: c.RaftPort, DataDir: c.DataDir,
+		Name: c.Name, Bootstrap: c.Bootstrap, Join: n.join, HasToken: c.Token != "",
 	}
 	// Most flags do not keep their text, so the arguments are read again.
 	again := flag.NewFlagSet(f.Name(), flag.ContinueOnError)

@@ -77,7 +77,7 @@ func (s streams) playground() *command.Command {
 		},
 		Secret: func(line *command.Parsed) bool { return line.Flags["serve"] != "" }, // the link has a token
 		New: func(f *flag.FlagSet) command.Run {
-			p := &playgroundFlags{shellFlags: shellFlags{streams: s}}
+			p := &playgroundFlags{streams: s}
 			p.define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 				if err := p.checkTest(args); err != nil {

@@ -39,7 +39,7 @@ func (s streams) recover() *command.Command {
 				}
 				r, err := node.OpenRecovery(ctx, *dir)
 				if err != nil {
-					advisor := startadvice.New(startadvice.Line{Place: startadvice.Place{DataDir: *dir}}, "", nil)
+					advisor := startadvice.New(startadvice.Line{DataDir: *dir}, "", nil)
 					return nil, s.nameHolder(advisor, safefile.Explain(err, "data directory "+*dir))
 				}
 				defer r.Close()

@@ -273,7 +273,7 @@ func (d *desk) run(i int, line string) {
 	ctx, cancel := context.WithCancel(context.WithValue(d.t.Context(), argumentsKey{}, strings.Fields(args)))
 	terminal := &nodeTerminal{cancel: cancel, ended: make(chan struct{})}
 	out := io.MultiWriter(&terminal.printed, &d.story)
-	n, f := &nodeFlags{streams: streams{out: out, err: out}}, flag.NewFlagSet("node", flag.ContinueOnError)
+	n, f := &nodeFlags{out: out, err: out}, flag.NewFlagSet("node", flag.ContinueOnError)
 	terminal.flags, d.terminals[i] = n, terminal
 	n.define(f)
 	_, err := command.SetFlags(f, strings.Fields(args))

@@ -33,7 +33,7 @@ func (g *Guard) checkOwnAdmissions(chain []admission) {
 // may block for a short time.
 func (g *Guard) Verifies(summary *kvv1.LogSummary) bool {
 	name, incarnation, _ := strings.Cut(summary.GetMember(), "@")
-	p := Peer{Identity: pki.Identity{Kind: pki.Member, Name: name}, key: incarnation}
+	p := Peer{Kind: pki.Member, Name: name, key: incarnation}
 	if g.knows(p) {
 		return true
 	}

@@ -157,7 +157,7 @@ func (g *Guard) forwarded(ctx context.Context) (*Caller, error) {
 		return nil, nil
 	}
 	name, _, _ := strings.Cut(ref[0], "@")
-	return g.user(ctx, Peer{Identity: pki.Identity{Kind: pki.User, Name: name}}, func(u *kvv1.User) bool { return userRef(u) == ref[0] })
+	return g.user(ctx, Peer{Kind: pki.User, Name: name}, func(u *kvv1.User) bool { return userRef(u) == ref[0] })
 }
 
 // user returns a peer as a caller if the user table has a matching row with its name.

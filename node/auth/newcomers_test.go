@@ -18,7 +18,7 @@ func TestCacheOfNewcomersKeepsNoRemovedMember(t *testing.T) {
 		}
 		var cache newcomers
 		accepts := func(name string) bool {
-			return cache.check(cfg, Peer{Identity: pki.Identity{Kind: pki.Member, Name: name}, key: "key"}) == nil
+			return cache.check(cfg, Peer{Kind: pki.Member, Name: name, key: "key"}) == nil
 		}
 		if !accepts("n3") {
 			t.Fatal("a member that has just joined is refused")

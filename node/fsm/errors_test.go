@@ -36,7 +36,7 @@ var storedErrors = map[string]struct {
 func TestStoredErrorsKeepTheirNumbers(t *testing.T) {
 	t.Parallel()
 	for name, stored := range storedErrors {
-		written := session{results: []keptResult{{Result: Result{Err: stored.err}}}}
+		written := session{results: []keptResult{{Err: stored.err}}}
 		if got := written.message().GetResults()[0].GetError(); got != stored.number {
 			t.Errorf("a snapshot holds %s as %d, want %d", name, got, stored.number)
 		}

@@ -38,7 +38,7 @@ func membersAt(log []logEntry) []string {
 func extend(r *rand.Rand, log []logEntry, count int) []logEntry {
 	log = slices.Clone(log)
 	for i := range count {
-		e := logEntry{Entry: Entry{Index: uint64(len(log) + 1), Term: 1, AppendedAt: 1 + r.Int64N(1<<60)}}
+		e := logEntry{Index: uint64(len(log) + 1), Term: 1, AppendedAt: 1 + r.Int64N(1<<60)}
 		if len(log) > 0 {
 			e.Term = log[len(log)-1].Term
 		}

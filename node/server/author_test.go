@@ -17,7 +17,7 @@ func TestWriteOfAMemberWaitsForTheClusterVersion(t *testing.T) {
 	for hasReplayed, want := range map[bool]error{false: kverr.ErrNoLeader, true: nil} {
 		s := &KV{gate: new(Gate)}
 		s.Machine = fsm.New(fsm.Options{})
-		s.gate.Guard = &auth.Guard{Config: auth.Config{AppliedInTerm: func() bool { return hasReplayed }}}
+		s.gate.Guard = &auth.Guard{AppliedInTerm: func() bool { return hasReplayed }}
 		if _, err := s.appendRequest(nil, &kvv1.DeleteRequest{Key: []byte("k")}, nil); !errors.Is(err, want) {
 			t.Errorf("log replayed: %v; got %v, want %v", hasReplayed, err, want)
 		}

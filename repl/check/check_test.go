@@ -261,7 +261,7 @@ func TestEndlessHistory(t *testing.T) {
 	h.Own("k")
 	record := func(revision uint64) {
 		p := h.Begin(Operation{Kind: Get, Key: "k"})
-		p.Get(client.GetResult{Header: client.Header{Revision: revision}}, nil)
+		p.Get(client.GetResult{Revision: revision}, nil)
 	}
 	for i := range uint64(1000) {
 		record(i + 10)
@@ -269,7 +269,7 @@ func TestEndlessHistory(t *testing.T) {
 	if r, held := h.Check(), h.Size(); !r.Linearizable || r.Operations != 1000 || r.Keys != 1 || held > 200 {
 		t.Errorf("%s; %d operations are left", r, held)
 	}
-	h.Begin(Operation{Kind: Put, Key: "k"}).Put(client.PutResult{Header: client.Header{Revision: 2000}}, nil)
+	h.Begin(Operation{Kind: Put, Key: "k"}).Put(client.PutResult{Revision: 2000}, nil)
 	for range 1000 {
 		record(1999) // the key is not absent any more
 	}

@@ -11,7 +11,7 @@ func TestHistoryForgetsKeysAndSaysSo(t *testing.T) {
 	t.Parallel()
 	h := NewHistory(0)
 	put := func(key string, revision uint64) {
-		h.Begin(Operation{Kind: Put, Key: key}).Put(client.PutResult{Header: client.Header{Revision: revision}}, nil)
+		h.Begin(Operation{Kind: Put, Key: key}).Put(client.PutResult{Revision: revision}, nil)
 	}
 	get := func(key string, revision uint64) Report {
 		h.Begin(Operation{Kind: Get, Key: key}).Get(client.GetResult{KV: &client.KeyValue{ModRevision: revision}}, nil)

@@ -15,7 +15,7 @@ import (
 
 // healthy returns the facts about so many members n1, n2 and so on, of which n1 leads in term 3.
 func healthy(members int) Facts {
-	f := Facts{Membership: client.Membership{FromLeader: true}}
+	f := Facts{FromLeader: true}
 	f.Term, f.Member = 3, "n1"
 	for i := range members {
 		name, role := fmt.Sprint("n", i+1), client.RoleFollower

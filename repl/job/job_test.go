@@ -285,7 +285,7 @@ func TestEarliestTimeToKillCounts(t *testing.T) {
 // The program has ended and its group was killed, but a descendant in another group is left.
 func TestLockIsKeptWhileADescendantRuns(t *testing.T) {
 	t.Parallel()
-	s := supervisor{plan: plan{Locked: true}, adopts: true, ending: ending{killedAt: time.Now()}}
+	s := supervisor{Locked: true, adopts: true, killedAt: time.Now()}
 	if s.finished() {
 		t.Error("the job counts as finished, so its lock is released while a descendant runs")
 	}

@@ -28,7 +28,7 @@ func TestTermOfDeadLeaderEnds(t *testing.T) {
 			members: map[string]*seen{"n1": dead, "n2": {silent: true}, "n3": survivor},
 		}
 		for _, name := range []string{"n1", "n2", "n3"} {
-			m := client.MemberStatus{Member: client.Member{Name: name}, Voter: true}
+			m := client.MemberStatus{Name: name, Voter: true}
 			page.cluster.Members = append(page.cluster.Members, m)
 			own := command.Answer[client.Status]{Member: name, Value: page.members[name].status}
 			if page.members[name].silent {

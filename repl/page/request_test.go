@@ -28,7 +28,7 @@ func TestEntryOfPutInFirstFrame(t *testing.T) {
 		{"it has failed", Failed, client.RoleLeader, 2, 5, 0},
 	} {
 		r := Request{ID: 1, Operation: "put", Key: "city", Value: "Rome", ValueSize: 4, State: c.state}
-		members := []member{{Role: c.role, Term: c.term, logState: logState{Applied: c.applied, Log: log}}}
+		members := []member{{Role: c.role, Term: c.term, Applied: c.applied, Log: log}}
 		var follower requestFollower
 		for frame := 1; frame <= 2; frame++ {
 			if got := follower.next(r, members, client.Membership{}).Index; got != c.want {

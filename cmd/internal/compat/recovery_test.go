@@ -15,7 +15,7 @@ func TestRecoveryBetweenUpgrades(t *testing.T) {
 	for name, secured := range map[string]bool{"open": false, "secured": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := &stages{upgrade: upgrade{place: newPlace(t), release: release, current: current, secured: secured}}
+			r := &stages{place: newPlace(t), release: release, current: current, secured: secured}
 			r.startRelease()
 			r.finish("founded")
 

@@ -103,7 +103,7 @@ func (r *run) issue(name, dir string) node.TLSFiles {
 	}
 	key := pki.NewKey()
 	const lifetime = 30 * 24 * time.Hour // a recovery on a hung disk takes an hour for each sync
-	subject := auth.Subject{Identity: pki.Identity{Kind: pki.Member, Name: name}, Key: key.Public(), Lifetime: lifetime}
+	subject := auth.Subject{Kind: pki.Member, Name: name, Key: key.Public(), Lifetime: lifetime}
 	write := func(file string, data []byte) string {
 		path := filepath.Join(dir, file)
 		return must(path, os.WriteFile(path, data, 0o600))

@@ -53,7 +53,7 @@ func TestJudgeHashes(t *testing.T) {
 // sequence yields keys written as KEY=VALUE, and an error for "!".
 func sequence(text string) iter.Seq2[client.KeyValue, error] {
 	return func(yield func(client.KeyValue, error) bool) {
-		for _, word := range strings.Fields(text) {
+		for word := range strings.FieldsSeq(text) {
 			key, value, _ := strings.Cut(word, "=")
 			if word == "!" {
 				yield(client.KeyValue{}, client.ErrUnreachable)

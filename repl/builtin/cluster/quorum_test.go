@@ -9,7 +9,7 @@ import (
 
 // voters returns a voter for each letter; the upper-case ones are up.
 func voters(letters string) (all []voter) {
-	for _, c := range strings.Split(letters, "") {
+	for c := range strings.SplitSeq(letters, "") {
 		all = append(all, voter{strings.ToUpper(c), c == strings.ToUpper(c)})
 	}
 	return all

@@ -64,7 +64,7 @@ func addNode(ctx context.Context, env *command.Env, wanted string, learner bool,
 	} else if !isReady {
 		env.Note("%s gets its vote once it has caught up.", name)
 	}
-	return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: isReady && !learner}, nil
+	return added{Node: name, done: d, Outcome: "added", Votes: isReady && !learner}, nil
 }
 
 // explainWait says what the `add` of a node is waiting for, until end is called. name is "" if kv chooses it.

@@ -121,7 +121,7 @@ func arrangedOf(a playground.Arrangement) arranged {
 	}
 	what := fmt.Sprintf("A new cluster of %s is in term %d%s. Messages are held: `elect n1` starts an election, "+
 		"`deliver` passes a message, and `release` lets all run", words.Count(len(a.Logs), "node"), term, rules)
-	answer := arranged{done: done{what: what}, Nodes: len(a.Logs), Term: term, Paper: a.PaperRules}
+	answer := arranged{what: what, Nodes: len(a.Logs), Term: term, Paper: a.PaperRules}
 	answer.verdict, answer.Warning = warningOf(a)
 	return answer
 }

@@ -164,7 +164,7 @@ func (c comparison) pairs(ctx context.Context, env *command.Env) iter.Seq2[diver
 			return
 		}
 		side := func(name string, revision uint64) (iter.Seq2[pair, error], func(pair) string) {
-			keys := &listing{read: read{revision: revision}, rest: rangeOf(name, c.prefix)}
+			keys := &listing{revision: revision, rest: rangeOf(name, c.prefix)}
 			rest := func(p pair) string { return string(p.Key[len(name):]) }
 			return iter.Seq2[pair, error](keys.all(ctx, env, 0)), rest
 		}

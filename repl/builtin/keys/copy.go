@@ -38,7 +38,7 @@ var move = &command.Command{
 	Example:      "move user/ people/ -prefix",
 	MoreExamples: []string{"move greeting motto -force -dry-run -prev -exit-code", "move greeting motto -if-rev 12"},
 	Translate:    checkSeparator,
-	New:          transferring{Transfer: backup.Transfer{Move: true}, verb: "move", past: "moved"}.define,
+	New:          transferring{Move: true, verb: "move", past: "moved"}.define,
 }
 
 // transferring is a copy or a move.

@@ -33,7 +33,7 @@ func (s *rescue) save(ctx context.Context, r *planRun) error {
 	env := r.env
 	pattern, write := "kv-revert-*.kv", func(w io.Writer) error {
 		// The file has the whole range, and not only the differences, because a restore deletes what its file lacks.
-		o := backup.Options{Keys: s.keys, Read: backup.Read{Revision: s.revision}, Progress: progress(env, "saved")}
+		o := backup.Options{Keys: s.keys, Revision: s.revision, Progress: progress(env, "saved")}
 		_, err := backup.Write(ctx, backup.Of(env.Client), w, o)
 		return err
 	}

@@ -28,7 +28,7 @@ func progress(env *command.Env, done string) func(keys uint64) {
 // saving returns the options to save a range. For a stale read it chooses the member, which must have a leader or
 // have applied all writes in its log: the last entries may be confirmed writes, which `kv recover` would keep.
 func (r read) saving(ctx context.Context, env *command.Env, keys client.Range) (backup.Options, error) {
-	o := backup.Options{Keys: keys, Read: backup.Read{Revision: r.revision, Stale: r.stale, At: r.at}}
+	o := backup.Options{Keys: keys, Revision: r.revision, Stale: r.stale, At: r.at}
 	if !r.stale {
 		return o, nil
 	}

@@ -10,7 +10,7 @@ import (
 func TestRestartedMemberIsNotWarnedOfAPlayground(t *testing.T) {
 	testsched.SkipSyncs()
 	testsched.Virtual(t, func(t *testing.T) {
-		line, network := Line{Place: Place{DataDir: t.TempDir()}}, testsched.TCP(t).Network
+		line, network := Line{DataDir: t.TempDir()}, testsched.TCP(t).Network
 		firstRun := New(line, "", network)
 		n, err := node.Open(node.Config{
 			Bootstrap: true, ClusterName: playgroundCluster, DataDir: line.DataDir,

@@ -208,7 +208,7 @@ func TestFlagsOverrideTheContext(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "app.pem")
 	must(t, newCredentials(t).Write(file, time.Now()))
 	must(t, profile.AddContext("one", profile.Context{
-		Addresses: []string{"db1:1"}, Output: print.JSON, TLSFiles: profile.TLSFiles{CA: "missing", Cert: file, Key: file, ServerName: "db"},
+		Addresses: []string{"db1:1"}, Output: print.JSON, CA: "missing", Cert: file, Key: file, ServerName: "db",
 	}))
 	c := servers{}.expect(t, "-cacert "+file, "db1:1", "")
 	want := profile.TLSFiles{CA: file, Cert: file, Key: file, ServerName: "db"}

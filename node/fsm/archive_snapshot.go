@@ -17,21 +17,21 @@ func (w *recordWriter) ticks(ts ticks) {
 }
 
 func (w *recordWriter) archived(runs []run) {
-	withoutKey := func(it *Item) *kvv1.KeyValue {
-		kv := new(kvv1.KeyValue)
-		it.Fill(kv, false)
-		return kv
-	}
+	var m kvv1.SnapshotArchived // all records use the same messages
+	var prev, deletion kvv1.KeyValue
+	record := &kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Archived{Archived: &m}}
 	for _, r := range slices.Backward(runs) {
 		for _, c := range slices.Backward(r.changes) {
-			m := &kvv1.SnapshotArchived{Key: []byte(c.Item.Key), Siblings: c.siblings}
+			m.Key, m.Siblings, m.Prev, m.Deletion = append(m.Key[:0], c.Item.Key...), c.siblings, nil, nil
 			if c.Prev != nil {
-				m.Prev = withoutKey(c.Prev)
+				m.Prev = &prev
+				c.Prev.Fill(m.Prev, false)
 			}
 			if c.Item.Deleted() {
-				m.Deletion = withoutKey(c.Item)
+				m.Deletion = &deletion
+				c.Item.Fill(m.Deletion, false)
 			}
-			w.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Archived{Archived: m}})
+			w.message(record)
 		}
 	}
 }

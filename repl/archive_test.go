@@ -65,7 +65,7 @@ func TestRefusalAndStatusNameATimeThatCanBeRead(t *testing.T) {
 }
 
 // The archive loses the put of busy/once, so a later time stands for the revision before that put.
-func TestWatchShowsNoChangeFromBeforeItsTime(t *testing.T) {
+func TestTimeInAGapOfTheArchiveMisleadsNobody(t *testing.T) {
 	t.Parallel()
 	withTypist(t, 1, true, func(p *typist) {
 		p.agrees()
@@ -76,5 +76,6 @@ func TestWatchShowsNoChangeFromBeforeItsTime(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		p.types("watch busy/once -from-rev 1m -count 1", print.ExitFailed, "a watch cannot begin")
+		p.types("get quiet/k -rev 1m", 0, "these keys were as at revision 2") // the store was at revision 3
 	}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes = 5, 20_000 })
 }

@@ -90,6 +90,10 @@ func (w when) lookUp(
 	if err != nil {
 		return 0, "", err
 	}
+	// Before the history, the store may have been at a later revision, whose changes to other keys are lost.
+	if status, err := env.Client.Status(ctx, ""); err == nil && revision+1 < status.OldestRevision {
+		return revision, fmt.Sprintf("%s, these keys were as at revision %d.", described, revision), nil
+	}
 	return revision, fmt.Sprintf("%s, the store was at revision %d.", described, revision), nil
 }
 

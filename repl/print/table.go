@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/fatih/color"
@@ -80,8 +81,20 @@ func kindOf(t reflect.Type) columnKind {
 	return whole
 }
 
-// columns returns the fields of a struct that tables show; see the tag head.
+// knownColumns has the columns of each type, because it takes longer to find them than to print a row.
+var knownColumns sync.Map // from reflect.Type to []column
+
+// columns returns the fields of a struct that tables show; see the tag head. The result must not be changed.
 func columns(t reflect.Type) []column {
+	all, isKnown := knownColumns.Load(t)
+	if !isKnown {
+		all = slices.Clip(findColumns(t))
+		knownColumns.Store(t, all)
+	}
+	return all.([]column)
+}
+
+func findColumns(t reflect.Type) []column {
 	var all []column
 	var hidden []int // the index of the last field that was hidden; the fields that it embeds follow it
 	for _, f := range reflect.VisibleFields(t) {

@@ -6,4 +6,4 @@ inputs:
 plugins:
   - local: ["go", "tool", "-modfile=tools/go.mod", "protoc-gen-go-vtproto"]
     out: .
-    opt: ["paths=source_relative", "features=marshal+unmarshal_unsafe+size"]
+    opt: ["paths=source_relative", "features=marshal+unmarshal+unmarshal_unsafe+size"]

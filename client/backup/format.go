@@ -147,7 +147,8 @@ func (w *writer) key(kv Key) {
 	w.flag("ephemeral", kv.TTL != 0 && !kv.Expires.IsZero()) // a full backup has both in the line of the lease
 	w.flag("granted", kv.Granted)
 	if !kv.ModifiedAt.IsZero() {
-		w.data("modified_at", kv.ModifiedAt.UTC().Format(time.RFC3339Nano))
+		w.name("modified_at")
+		w.line = append(kv.ModifiedAt.UTC().AppendFormat(append(w.line, '"'), time.RFC3339Nano), '"')
 	}
 	if kv.ModifiedBy != "" {
 		w.data("modified_by", kv.ModifiedBy)
@@ -256,19 +257,29 @@ func (w *writer) end() {
 func appendText(b []byte, text string) []byte {
 	const digits = "0123456789abcdef"
 	b = append(b, '"')
-	for _, r := range text {
-		switch {
-		case r == '"' || r == '\\':
+	copied := 0 // the characters between two escapes are copied at once
+	for i, r := range text {
+		if !needsEscape(r) {
+			continue
+		}
+		b, copied = append(b, text[copied:i]...), i+utf8.RuneLen(r)
+		switch r {
+		case '"', '\\':
 			b = append(b, '\\', byte(r))
-		case r == '\n':
+		case '\n':
 			b = append(b, `\n`...)
-		case r == '\t':
+		case '\t':
 			b = append(b, `\t`...)
-		case r < ' ' || r >= 0x7f && r <= 0x9f || r == '\u2028' || r == '\u2029':
-			b = append(b, '\\', 'u', digits[r>>12], digits[r>>8&15], digits[r>>4&15], digits[r&15])
 		default:
-			b = utf8.AppendRune(b, r)
+			b = append(b, '\\', 'u', digits[r>>12], digits[r>>8&15], digits[r>>4&15], digits[r&15])
 		}
 	}
-	return append(b, '"')
+	return append(append(b, text[copied:]...), '"')
+}
+
+func needsEscape(r rune) bool {
+	if r < 0x7f {
+		return r < ' ' || r == '"' || r == '\\'
+	}
+	return r <= 0x9f || r == '\u2028' || r == '\u2029'
 }

@@ -45,7 +45,15 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	}
 	buffer := data.MaterializeToBuffer(Buffers)
 	defer buffer.Free()
-	return proto.Unmarshal(buffer.ReadOnlyData(), m)
+	fast, ok := m.(Message)
+	if !ok {
+		return proto.Unmarshal(buffer.ReadOnlyData(), m)
+	}
+	if err := CheckDepth(buffer.ReadOnlyData(), fast); err != nil {
+		return err
+	}
+	proto.Reset(m)
+	return fast.UnmarshalVT(buffer.ReadOnlyData()) // it copies, so a value that is kept does not keep its whole page
 }
 
 // Name implements encoding.CodecV2.

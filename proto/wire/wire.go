@@ -18,6 +18,7 @@ type Message interface {
 	proto.Message
 	SizeVT() int
 	MarshalToSizedBufferVT([]byte) (int, error)
+	UnmarshalVT([]byte) error
 	UnmarshalVTUnsafe([]byte) error
 }
 

@@ -9,9 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -54,11 +51,4 @@ func TestFewFileDescriptors(t *testing.T) {
 		_, err := first.Put(t.Context(), &kvv1.PutRequest{Key: []byte("k")})
 		return err == nil, err
 	})
-}
-
-func dialGRPC(t testing.TB, m *member) *grpc.ClientConn {
-	conn, err := grpc.NewClient("passthrough:///"+m.address(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
-	t.Cleanup(func() { conn.Close() })
-	return conn
 }

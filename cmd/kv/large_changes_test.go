@@ -138,9 +138,7 @@ func newBarrier(t *testing.T, node *member, key string) *barrier {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { listener.Close() })
-	direct, err := grpc.NewClient(node.address(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
-	t.Cleanup(func() { direct.Close() })
+	direct := dialGRPC(t, node)
 	b := &barrier{address: listener.Addr().String(), node: node.address(), hasKey: func() bool {
 		r, _ := kvv1.NewKVClient(direct).Get(t.Context(), &kvv1.GetRequest{Key: []byte(key)})
 		return r.GetKv() != nil
@@ -221,4 +219,11 @@ func TestPrintedLineFinishesAKilledRevert(t *testing.T) {
 	if err != nil || len(counts) != 1 || counts[value] != keys {
 		t.Errorf("after %s, %d of %d keys are back: %v", printed[0], counts[value], keys, err)
 	}
+}
+
+func dialGRPC(t testing.TB, m *member) *grpc.ClientConn {
+	conn, err := grpc.NewClient("passthrough:///"+m.address(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	must(t, err)
+	t.Cleanup(func() { conn.Close() })
+	return conn
 }

@@ -36,6 +36,9 @@ const (
 	largeValue = "yes | head -c $N >value"
 	// oneChange leaves the revision of the change in the file changed, and a time shortly before it in the file time.
 	oneChange = keys + `; sleep 1; date +@%s >time; kv put "$KEY" changed >changed`
+	// oldAccident deletes the keys at the revision in the file deleted, and then pushes that revision into the archive.
+	oldAccident = keys + `; kv delete k/ -prefix -y; kv put busy/0 v >next; read r <next; echo $((r-1)) >deleted
+		{ echo key,value; seq -f busy/%g,v 130000; } >busy.csv; kv import busy.csv`
 )
 
 // The goals compare these rows.
@@ -96,6 +99,8 @@ var commandRows = []row{
 	{kv: revertRow, size: 100_000, given: oneChange},
 	{kv: "read r <changed; kv undo $r -y", given: oneChange},
 	{kv: "kv undo $((REV+1)) -y", size: 1000, given: keys},
+	{kv: "read r <deleted; kv list k/ -rev $((r-1))", size: 1000, given: oldAccident},
+	{kv: "read r <deleted; kv revert k/ $((r-1)) -prefix -y", size: 1000, given: oldAccident},
 	{kv: "kv history k/ -prefix -limit 1", given: oneChange},
 	{kv: "kv history k/ -prefix -limit 0", size: 5000, given: "call Put"},
 	{kv: "kv compact $((REV+N)) -y", etcd: "etcdctl compaction $((REV+N)) --physical", size: 5000, given: versions},

@@ -31,7 +31,7 @@ func (r *Router) Do(ctx context.Context, o Options, call *mux.Call) error {
 
 // Invoke sends a unary request. method is its full name. M is the type of the response.
 func Invoke[M any](ctx context.Context, r *Router, o Options, method string, req proto.Message) (*M, error) {
-	q := request{Options: o, method: method, send: unary[M](method, req)}
+	q := request{Options: o.forMethod(method), send: unary[M](method, req)}
 	if err := r.run(ctx, &q); err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func Invoke[M any](ctx context.Context, r *Router, o Options, method string, req
 
 // Ask sends a unary request to one address, once. The answer is from the member's own state.
 func (r *Router) Ask(ctx context.Context, address, method string, req proto.Message, resp Response) (err error) {
-	q := request{Options: Options{At: address, Local: true}, method: method, end: time.Now().Add(r.cfg.Timeout)}
+	q := request{Options: Options{At: address, Local: true}.forMethod(method), end: time.Now().Add(r.cfg.Timeout)}
 	q.send = func(ctx context.Context, c *conn) (answer, error) { return resp, c.invoke(ctx, method, req, resp) }
 	if end, ok := ctx.Deadline(); ok {
 		q.end = end

@@ -8,6 +8,7 @@ import (
 
 // Options say where a request may go, and how often.
 type Options struct {
+	// Kind says whether the request may be sent again. On etcd, which has no request IDs, a Write counts as Once.
 	Kind Kind
 	// ID is the request ID in a Write, which is filled in before each attempt.
 	ID *kvv1.RequestID
@@ -31,10 +32,41 @@ type Options struct {
 	DeletesMany bool
 	// Lasting, if not nil, keeps the last attempt at a call of the kind Once open when the request ends.
 	Lasting *Lasting
+
+	// The other options follow from the gRPC method; see forMethod.
+
+	// prefersLeader: the request is Local because it needs no leader, but a follower that knows one forwards it.
+	prefersLeader bool
+	// checksRelease: the answer names the release of the member, so the request needs no check first; see version.go.
+	checksRelease bool
+	// transfersLeadership: an attempt may take effect after it was refused; see attempts.noteFailedTransfer.
+	transfersLeadership bool
+	// mayIdle: the stream waits for something to happen, so a wait for its next message is no wait for the cluster.
+	mayIdle bool
 }
 
-// mayBeForwarded reports whether a follower may pass the request on to the leader. Members is Local because it needs
-// no leader, but a follower that knows one asks it.
-func (q *request) mayBeForwarded() bool {
-	return !q.Local || q.method == kvv1.Cluster_Members_FullMethodName
+// forMethod adds the options of a gRPC method, which is given by its full name.
+func (o Options) forMethod(method string) Options {
+	switch method {
+	case kvv1.Cluster_Members_FullMethodName:
+		o.prefersLeader = true
+	case kvv1.Cluster_Status_FullMethodName:
+		o.checksRelease = true
+	case kvv1.Cluster_TransferLeadership_FullMethodName:
+		o.transfersLeadership = true
+	case kvv1.KV_Watch_FullMethodName, kvv1.Cluster_Events_FullMethodName:
+		o.mayIdle = true
+	}
+	return o
+}
+
+// mayBeForwarded reports whether a follower may pass the request on to the leader.
+func (o *Options) mayBeForwarded() bool { return !o.Local || o.prefersLeader }
+
+// forCluster adapts the options to the Router's cluster, which must be known by now.
+func (r *Router) forCluster(o Options) Options {
+	if o.Kind == Write && r.cfg.Etcd != nil && r.cfg.Etcd.HasCluster(r.members.clusterID()) {
+		o.Kind = Once
+	}
+	return o
 }

@@ -40,7 +40,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, patien
 
 // send makes an attempt, and waits until it has ended.
 func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Duration) reply {
-	if !r.isChecked(c) && q.method != kvv1.Cluster_Status_FullMethodName {
+	if !r.isChecked(c) && !q.checksRelease {
 		began := time.Now()
 		if err := c.check(ctx, timeout); err != nil {
 			return c.reply(nil, false, err)

@@ -36,7 +36,7 @@ type Stream[M any] struct {
 // Open sends a request whose answer is a stream, and returns when the first message is there. The
 // stream lives until ctx ends or Close is called.
 func Open[M any](ctx context.Context, r *Router, o Options, method string, req proto.Message) (*Stream[M], error) {
-	q := request{Options: o, send: func(attempt context.Context, c *conn) (answer, error) {
+	q := request{Options: o.forMethod(method), send: func(attempt context.Context, c *conn) (answer, error) {
 		return open[M](ctx, attempt, c, method, req)
 	}}
 	if err := r.run(ctx, &q); err != nil {
@@ -50,7 +50,7 @@ func Open[M any](ctx context.Context, r *Router, o Options, method string, req p
 			r.refreshMembers(s.Address, h, refreshAfterMessage)
 		}
 	}
-	if method != kvv1.KV_Watch_FullMethodName && method != kvv1.Cluster_Events_FullMethodName {
+	if !q.mayIdle {
 		s.beginWait = func() func(error) { return r.beginWait(ctx, s.Address) }
 	}
 	if r.cfg.Etcd.Has(s.Address) { // a goroutine translates the stream, and may be waiting for the receiver

@@ -12,11 +12,11 @@ import (
 // answer is a Response or a Stream.
 type answer interface{ GetHeader() *kvv1.Header }
 
-// sender makes an attempt. Attempts may overlap, so each one returns an answer of its own.
+// sender makes an attempt. A hedged request has several at a time, so each one returns an answer of its own.
 type sender func(ctx context.Context, c *conn) (answer, error)
 
-// attempt sends a request to an address once. With a patience of 0 it waits for the reply; otherwise see sendPatiently.
-func (r *Router) attempt(ctx context.Context, address string, q *request, patience time.Duration) (reply, bool) {
+// attempt sends a request to an address once. With a hedge delay of 0 it waits for the reply; otherwise see sendHedged.
+func (r *Router) attempt(ctx context.Context, address string, q *request, delay time.Duration) (reply, bool) {
 	c, e := r.pool.get(address)
 	if e != nil {
 		return reply{address: address, err: e}, true
@@ -32,8 +32,8 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, patien
 	if q.Lasting != nil {
 		return r.sendLasting(ctx, c, q), true
 	}
-	if patience > 0 {
-		return r.sendPatiently(ctx, c, q, patience)
+	if delay > 0 {
+		return r.sendHedged(ctx, c, q, delay)
 	}
 	return r.send(ctx, c, q, q.timeout()), true
 }

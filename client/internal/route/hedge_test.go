@@ -15,10 +15,10 @@ func TestLongTimeoutDoesNotDelayTheNextAttempt(t *testing.T) {
 			time.Hour:       10 * time.Second,
 		} {
 			q := request{Options: Options{Kind: Write}, call: new(mux.Call), end: time.Now().Add(timeout)}
-			if got := q.patience(true, func() bool { return true }); got != timeout/2 {
+			if got := q.hedgeDelay(true, func() bool { return true }); got != timeout/2 {
 				t.Errorf("with a timeout of %s the leader gets %s", timeout, got)
 			}
-			if got := q.patience(true, func() bool { return false }); got != want {
+			if got := q.hedgeDelay(true, func() bool { return false }); got != want {
 				t.Errorf("with a timeout of %s the next attempt begins after %s, want %s", timeout, got, want)
 			}
 		}

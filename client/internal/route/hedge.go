@@ -11,13 +11,15 @@ import (
 	"kv/proto/kverr"
 )
 
+// This file hedges requests. A hedged request is sent to a second member while the first one may still answer.
+//
 // A member that has not answered may be paused, or only slow, and the client cannot tell which. So when an attempt has
 // used half of the request's time, the next attempt begins at another member, and the first one stays open. A Put, Get,
-// Delete or Txn waits no longer than maxCallPatience for a follower. The first success ends the request.
+// Delete or Txn waits no longer than maxHedgeDelay for a follower. The first success ends the request.
 //
 // Why that is safe:
 //
-//   - A request of the kind Once never has a second attempt while one is open; see request.patience.
+//   - A request of the kind Once is never hedged; see request.hedgeDelay.
 //   - All attempts at a Write have the same request ID, so the store executes one of them and gives its result to the
 //     others. The ID is not renewed while an attempt is open: the store would execute the write under both IDs.
 //   - A refusal by one member proves nothing about an attempt that is open at another. So a write fails only after all
@@ -35,8 +37,8 @@ type openAttempts struct {
 	cancel context.CancelFunc
 	// addresses are those of the attempts whose replies the caller has not taken yet.
 	addresses []string
-	// overlapped: an attempt was left open, so that the next one could begin.
-	overlapped bool
+	// hedged: an attempt was left open, so that the next one could begin.
+	hedged bool
 
 	mu        sync.Mutex         // guards what follows
 	replies   []reply            // that the caller has not taken yet
@@ -124,20 +126,20 @@ func (o *openAttempts) close() {
 	}
 }
 
-// maxCallPatience keeps a long timeout from making a call slower. A follower that hears its leader but cannot reach it
+// maxHedgeDelay keeps a long timeout from making a call slower. A follower that hears its leader but cannot reach it
 // holds a call for as long as the caller allows, while the other members could serve that call. The limit does
 // not apply at the leader: another member would only forward the call to that leader, which would log a write twice.
-const maxCallPatience = 10 * time.Second
+const maxHedgeDelay = 10 * time.Second
 
-// patience returns how long a request waits for an attempt before it begins the next one, or 0 if it waits to the end.
+// hedgeDelay returns how long a request waits for an attempt before it begins the next, or 0 if it waits to the end.
 // others says whether another member is left in this round.
-func (q *request) patience(others bool, atLeader func() bool) time.Duration {
+func (q *request) hedgeDelay(others bool, atLeader func() bool) time.Duration {
 	if q.Attempt > 0 || q.Kind == Once || (!others && q.open.count() == 0) {
 		return 0
 	}
 	half := max(time.Until(q.end)/2, 1)
-	if q.call != nil && half > maxCallPatience && !atLeader() {
-		return maxCallPatience
+	if q.call != nil && half > maxHedgeDelay && !atLeader() {
+		return maxHedgeDelay
 	}
 	return half
 }
@@ -150,15 +152,15 @@ func (q *request) isFinal(e *kverr.Error) bool {
 	return decide(q.Kind, e) == giveUp
 }
 
-// sendPatiently begins an attempt, and returns the first reply to this or an earlier attempt. If none comes within
-// patience, it reports false, and the attempt stays open.
-func (r *Router) sendPatiently(ctx context.Context, c *conn, q *request, patience time.Duration) (reply, bool) {
-	overdue := time.Now().Add(patience)
+// sendHedged begins an attempt, and returns the first reply to this or an earlier attempt. If none comes within
+// the delay, it reports false, and the attempt stays open.
+func (r *Router) sendHedged(ctx context.Context, c *conn, q *request, delay time.Duration) (reply, bool) {
+	overdue := time.Now().Add(delay)
 	var rest func(context.Context) reply
 	if q.call != nil && q.open.count() == 0 && r.isChecked(c) {
 		// This is the path of nearly all calls. It needs no goroutine unless the call is overdue.
 		var ended reply
-		if ended, rest = r.sendCall(ctx, c, q, patience); rest == nil {
+		if ended, rest = r.sendCall(ctx, c, q, delay); rest == nil {
 			return ended, true
 		}
 	} else {
@@ -175,15 +177,15 @@ func (r *Router) sendPatiently(ctx context.Context, c *conn, q *request, patienc
 	<-q.open.untilReply(waiting).Done()
 	ended, ok := q.open.take()
 	if !ok {
-		q.open.overlapped = true
+		q.open.hedged = true
 		r.noteSilence(c.address) // other requests need not wait there as well
 	}
 	return ended, ok
 }
 
-// sendCall sends a call, and waits for patience at most. It returns the reply or, if the attempt is not over, a
+// sendCall sends a call, and waits for the delay at most. It returns the reply or, if the attempt is not over, a
 // function that waits for the reply.
-func (r *Router) sendCall(ctx context.Context, c *conn, q *request, patience time.Duration) (
+func (r *Router) sendCall(ctx context.Context, c *conn, q *request, delay time.Duration) (
 	reply, func(context.Context) reply,
 ) {
 	call := q.call
@@ -191,7 +193,7 @@ func (r *Router) sendCall(ctx context.Context, c *conn, q *request, patience tim
 	if call.Cluster, call.Obsolete, e = r.bounds(q); e != nil {
 		return c.reply(nil, false, e), nil
 	}
-	rest, sent, err := r.calls(c, call).Start(ctx, patience, q.timeout(), call)
+	rest, sent, err := r.calls(c, call).Start(ctx, delay, q.timeout(), call)
 	if rest == nil {
 		return c.callReply(call, sent, err), nil
 	}

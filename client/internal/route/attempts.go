@@ -85,6 +85,17 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	}
 }
 
+// actionAfter is decide for an attempt at q that has failed with e, with the exceptions that the options of q ask for.
+func (a *attempts) actionAfter(q *request, e *kverr.Error) action {
+	if q.transfersLeadership {
+		a.noteFailedTransfer(e)
+	}
+	if q.Attempt > 0 && errors.Is(e, kverr.ErrOverloaded) {
+		return a.afterFullMember(q.Resumes)
+	}
+	return decide(q.Kind, e)
+}
+
 // noteFailedTransfer notes whether a transfer of leadership may still take effect after an attempt has failed.
 func (a *attempts) noteFailedTransfer(e *kverr.Error) {
 	switch {
@@ -241,6 +252,18 @@ func (a *attempts) gaveUp(err error) *kverr.Error {
 	default:
 		return a.sum().WithCause(err)
 	}
+}
+
+// outOfTime is the error of a request that ended during its last attempt because of err.
+func (a *attempts) outOfTime(q *request, last failure, next action, err error) *kverr.Error {
+	switch {
+	case last.err.Outcome == kverr.NotDone && len(a.failures) > 0:
+		return a.gaveUp(err) // earlier failures say more
+	case q.open != nil && q.open.hedged && a.answered() && !isCutShort(a.best):
+		a.fail(last.address, last.err, next)
+		return a.gaveUp(err) // so do the members that have answered meanwhile
+	}
+	return last.err
 }
 
 // outcome returns the last error e as that of the request. If an earlier attempt may have been

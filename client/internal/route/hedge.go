@@ -115,15 +115,16 @@ func (o *openAttempts) run(address string, attempt func(context.Context) reply) 
 	}()
 }
 
-// close cancels the attempts that are still open, and waits for them. The request no longer needs their replies.
-func (o *openAttempts) close() {
-	if o == nil {
+// closeAttempts cancels the attempts that are still open, and waits for them. Their replies are no longer needed.
+func (q *request) closeAttempts() {
+	if q.open == nil {
 		return
 	}
-	o.cancel()
-	for o.count() > 0 {
-		o.await().discard()
+	q.open.cancel()
+	for q.open.count() > 0 {
+		q.open.await().discard()
 	}
+	q.open = nil
 }
 
 // maxHedgeDelay keeps a long timeout from making a call slower. A follower that hears its leader but cannot reach it
@@ -172,9 +173,9 @@ func (r *Router) sendHedged(ctx context.Context, c *conn, q *request, delay time
 	}
 	q.open.run(c.address, rest)
 
-	waiting, cancel := context.WithDeadline(context.Background(), overdue)
+	untilOverdue, cancel := context.WithDeadline(context.Background(), overdue)
 	defer cancel()
-	<-q.open.untilReply(waiting).Done()
+	<-q.open.untilReply(untilOverdue).Done()
 	ended, ok := q.open.take()
 	if !ok {
 		q.open.hedged = true

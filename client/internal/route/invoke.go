@@ -48,7 +48,8 @@ func (r *Router) Ask(ctx context.Context, address, method string, req proto.Mess
 	defer r.beginWait(ctx, "")(nil) // the caller asks several addresses, so the failure of one says little
 	ctx, asked := r.untilCutoff(ctx, &q)
 	defer func() { asked(err) }()
-	ended, _ := r.attempt(ctx, address, &q, 0)
+	q.chosen = address
+	ended, _ := r.attempt(ctx, &q, 0)
 	if e := r.conclude(ctx, &q, ended); e != nil {
 		return e
 	}

@@ -15,11 +15,11 @@ type answer interface{ GetHeader() *kvv1.Header }
 // sender makes an attempt. A hedged request has several at a time, so each one returns an answer of its own.
 type sender func(ctx context.Context, c *conn) (answer, error)
 
-// attempt sends a request to an address once. With a hedge delay of 0 it waits for the reply; otherwise see sendHedged.
-func (r *Router) attempt(ctx context.Context, address string, q *request, delay time.Duration) (reply, bool) {
-	c, e := r.pool.get(address)
+// attempt sends a request to q.chosen once. With a hedge delay of 0 it waits for the reply; otherwise see sendHedged.
+func (r *Router) attempt(ctx context.Context, q *request, delay time.Duration) (reply, bool) {
+	c, e := r.pool.get(q.chosen)
 	if e != nil {
-		return reply{address: address, err: e}, true
+		return reply{address: q.chosen, err: e}, true
 	}
 	if q.At != "" {
 		c.redial(ctx)
@@ -27,8 +27,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, delay 
 	if q.Kind == Write && q.open.count() == 0 { // an open attempt has the ID already, and may be reading it
 		q.id.Fill(q.ID)
 	}
-	q.chosen = address
-	q.report(address, false)
+	q.report(q.chosen, false)
 	if q.Lasting != nil {
 		return r.sendLasting(ctx, c, q), true
 	}

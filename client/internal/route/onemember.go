@@ -4,9 +4,24 @@ import (
 	"context"
 	"strings"
 
+	"kv/internal/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
+
+// findMember finds the address of the member q.At, and for a write an applied index. With that index (RequestID.opened)
+// the store can tell a new session from one that it has forgotten. Every answer has it, but there may have been none.
+func (r *Router) findMember(ctx context.Context, q *request) (err error) {
+	if strings.Contains(q.At, ":") { // no name of a member does
+		q.At = dial.Address(q.At)
+	}
+	q.address, err = r.addressOf(ctx, q)
+	if err == nil && q.Kind == Write && r.members.applied.Load() == 0 {
+		_, err = Invoke[kvv1.StatusResponse](ctx, r, Options{At: q.address, Local: true},
+			kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
+	}
+	return err
+}
 
 // addressOf returns the address for a request to the member q.At. If that is a leader whose answers have only come
 // through a relay, the relay serves each request that does not need the leader's own state.

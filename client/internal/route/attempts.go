@@ -15,9 +15,12 @@ import (
 	"kv/proto/kverr"
 )
 
-// attempts is what the failed attempts at one request have shown. A round asks each address once,
+// attempts is what the attempts at one request have shown. A round asks each address once,
 // the leader first; between two rounds the request waits. It does no I/O.
 type attempts struct {
+	reply reply        // the latest one, for the state judging
+	err   *kverr.Error // why the request has failed; nil until the state failed
+
 	tried   []string // in this round
 	useful  bool     // an address of this round may serve the request soon
 	repeats []repeat // in this round; see tryAgain

@@ -61,7 +61,7 @@ func (o Options) forMethod(method string) Options {
 }
 
 // mayBeForwarded reports whether a follower may pass the request on to the leader.
-func (o *Options) mayBeForwarded() bool { return !o.Local || o.prefersLeader }
+func (o Options) mayBeForwarded() bool { return !o.Local || o.prefersLeader }
 
 // forCluster adapts the options to the Router's cluster, which must be known by now.
 func (r *Router) forCluster(o Options) Options {

@@ -9,7 +9,9 @@ import (
 // AddLearner is AddMember for a permanent learner, which gets the log and serves clients, but never votes. Further
 // error: ErrUpgrading below cluster version 5.
 func (c *Client) AddLearner(ctx context.Context, address string) (Member, error) {
-	if _, err := c.Leader(ctx); err != nil { // only a leader knows the version, and an old member would add a voter
+	// A member of kv 0.11.0 may forward the request to an older leader, which would add a voter. Only a leader knows
+	// the cluster version.
+	if _, err := c.Leader(ctx); err != nil {
 		return Member{}, err
 	}
 	if err := c.needVersion(ctx, kvv1.Version5); err != nil {
@@ -22,9 +24,6 @@ func (c *Client) AddLearner(ctx context.Context, address string) (Member, error)
 // deadline it has as much time as AddMember. Errors: ErrMemberNotFound, ErrNodeUnreachable, ErrUpgrading below cluster
 // version 5, and those of an unavailable cluster.
 func (c *Client) PromoteMember(ctx context.Context, name string) (Member, error) {
-	if err := c.needVersion(ctx, kvv1.Version5); err != nil {
-		return Member{}, err
-	}
 	resp, err := invokeOnAllData[kvv1.PromoteMemberResponse](ctx, c, changeMembership,
 		kvv1.Cluster_PromoteMember_FullMethodName, &kvv1.PromoteMemberRequest{Name: name})
 	return memberOf(resp.GetMember()), err
@@ -33,9 +32,6 @@ func (c *Client) PromoteMember(ctx context.Context, name string) (Member, error)
 // DemoteMember makes a member a permanent learner. A leader hands over first. It succeeds for such a learner, too.
 // Errors: those of RemoveMember, and ErrUpgrading below cluster version 5.
 func (c *Client) DemoteMember(ctx context.Context, name string) (Member, error) {
-	if err := c.needVersion(ctx, kvv1.Version5); err != nil {
-		return Member{}, err
-	}
 	resp, err := invoke[kvv1.DemoteMemberResponse](ctx, c, changeMembership,
 		kvv1.Cluster_DemoteMember_FullMethodName, &kvv1.DemoteMemberRequest{Name: name})
 	return memberOf(resp.GetMember()), err

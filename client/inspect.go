@@ -54,10 +54,10 @@ func (c *Client) CheckPeers(ctx context.Context, member string) (*kvv1.PeerCheck
 }
 
 // CheckLinks has a member try the Raft ports and the client ports of the other members with some names. That takes up
-// to 8 s if a port is silent. From kv 0.9.0, a member that has less time reports the port as silent shortly before the
-// call would time out.
+// to 8 s if a port is silent. A member that has less time reports the port as silent shortly before the call would
+// time out.
 //
-// The result lacks the ports that the member could not try, and is empty before kv 0.8.0.
+// The result lacks the ports that the member could not try.
 // A member serves four such calls at a time. A further call waits up to 1 s for its turn, or gets an empty result.
 // Errors: those of Status.
 func (c *Client) CheckLinks(ctx context.Context, member string, others []string) ([]*kvv1.LinkCheck, error) {

@@ -95,7 +95,7 @@ func (e *expiries) add(ctx context.Context, keys iter.Seq2[client.KeyValue, erro
 }
 
 // fillOrDoWithout is fill, except that a stale backup does not fail for want of a leader. It asks its member instead,
-// and leaves the expiry unknown if that fails too, as it does on etcd and before kv 0.11.0.
+// and leaves the expiry unknown if that fails too, as it does on etcd.
 func (e *expiries) fillOrDoWithout(ctx context.Context, keys []Key) error {
 	for e.client != nil {
 		err := e.fill(ctx, keys)

@@ -9,12 +9,13 @@ import (
 	"kv/proto/kverr"
 )
 
-// The client refuses a node of a release before 0.5.0. Such a node would ignore fields that it does not know, and the
-// first release has the same routes as ours but other field numbers: it would delete a key whatever its expected
-// revision is. So the first request to each address is for the status, which names the release. Once is enough: an
-// upgraded cluster soon cannot go back, and a node of another cluster refuses our requests.
+// The client refuses a node below kvv1.OldestProtocol. Such a node would ignore fields that it does not know. The first
+// release even has the same routes as ours but other field numbers: it would delete a key whatever its expected
+// revision is. It cannot refuse our requests itself, and identify.go does not wait for every address. So the first
+// request to each address is for the status, which names the release. Once is enough: an upgraded cluster soon cannot
+// go back, and a node of another cluster refuses our requests.
 
-// checkStatus returns ErrVersion if a status is that of a node before 0.5.0.
+// checkStatus returns ErrVersion if a status is that of a node that is too old.
 func (c *conn) checkStatus(status *kvv1.StatusResponse) error {
 	if !status.GetSelf().Supports(kvv1.OldestProtocol) {
 		return kverr.OldRelease("the node")

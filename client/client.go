@@ -19,8 +19,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"kv/client/internal/route"
 	"kv/internal/dial"
 	"kv/internal/pki"
@@ -148,9 +146,4 @@ func (c *Client) Resolve(ctx context.Context) { c.router.Resolve(ctx) }
 // String names the client by its addresses, for logs.
 func (c *Client) String() string {
 	return fmt.Sprintf("kv client of %s", strings.Join(c.Addresses(), ", "))
-}
-
-// invoke sends a unary request and returns the response, which is an M. It is nil after an error.
-func invoke[M any](ctx context.Context, c *Client, o route.Options, method string, req proto.Message) (*M, error) {
-	return route.Invoke[M](ctx, c.router, o, method, req)
 }

@@ -52,7 +52,8 @@ func Login(ctx context.Context, addresses []string, token string, opts ...Option
 		return nil, err
 	}
 	defer c.Close()
-	resp, err := invoke[kvv1.LoginResponse](ctx, c, route.Options{}, kvv1.Auth_Login_FullMethodName, &kvv1.LoginRequest{Secret: t.Secret, Csr: csr})
+	resp, err := c.router.Invoke[kvv1.LoginResponse](ctx, route.Options{},
+		kvv1.Auth_Login_FullMethodName, &kvv1.LoginRequest{Secret: t.Secret, Csr: csr})
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +106,8 @@ func (c *Client) Renew(ctx context.Context) error {
 		}
 		return c.credentials.renew(old.Leaf(), old.Leaf())
 	}
-	resp, err := invoke[kvv1.RenewResponse](ctx, c, route.Options{Local: true}, kvv1.Auth_Renew_FullMethodName, new(kvv1.RenewRequest))
+	resp, err := c.router.Invoke[kvv1.RenewResponse](ctx, route.Options{Local: true},
+		kvv1.Auth_Renew_FullMethodName, new(kvv1.RenewRequest))
 	if err != nil {
 		return err
 	}

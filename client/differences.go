@@ -106,7 +106,7 @@ func (c *Client) askDifferences(ctx context.Context, req *kvv1.DifferencesReques
 	if err := c.needVersion(ctx, kvv1.Version6); err != nil {
 		return nil, err
 	}
-	p, err := openPages[kvv1.DifferencesResponse](ctx, c, readConfig{}, kvv1.KV_Differences_FullMethodName, req)
+	p, err := c.openPages[kvv1.DifferencesResponse](ctx, readConfig{}, kvv1.KV_Differences_FullMethodName, req)
 	if err != nil {
 		return nil, err
 	}

@@ -52,7 +52,7 @@ type given struct {
 }
 
 // set records an option, and stores its value in a field. The zero value stands for no option, as in WithLease(0).
-func set[V comparable](g *given, name string, field *V, value V) {
+func (g *given) set[V comparable](name string, field *V, value V) {
 	var none V
 	if slices.Contains(g.names, name) && *field != value {
 		g.refuse("%s is given twice, with different values", name)

@@ -12,17 +12,17 @@ import (
 )
 
 // inspect asks one member about itself, by name or client address, or any member for "".
-func inspect[M any](ctx context.Context, c *Client, member, method string, req proto.Message) (*M, error) {
-	return invoke[M](ctx, c, route.Options{At: member, Local: true}, method, req)
+func (c *Client) inspect[M any](ctx context.Context, member, method string, req proto.Message) (*M, error) {
+	return c.router.Invoke[M](ctx, route.Options{At: member, Local: true}, method, req)
 }
 
 // slowBytesPerSecond is how fast a busy member reads, writes or sends its data, as LiveBytes counts it.
 const slowBytesPerSecond = 4 << 20
 
-// invokeOnAllData is invoke for a request whose work grows with the member's data, and that cannot
+// invokeOnAllData is Router.Invoke for a request whose work grows with the member's data, and that cannot
 // report its progress. So its timeout grows with the data, too.
-func invokeOnAllData[M any](
-	ctx context.Context, c *Client, o route.Options, method string, req proto.Message,
+func (c *Client) invokeOnAllData[M any](
+	ctx context.Context, o route.Options, method string, req proto.Message,
 ) (*M, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		s, err := c.Status(ctx, o.At)
@@ -31,25 +31,26 @@ func invokeOnAllData[M any](
 		}
 		o.Timeout = max(o.Timeout, c.cfg.Timeout) + time.Duration((s.LiveBytes+s.HistoryBytes)/slowBytesPerSecond)*time.Second
 	}
-	return invoke[M](ctx, c, o, method, req)
+	return c.router.Invoke[M](ctx, o, method, req)
 }
 
 // Log returns entries of a member's own log, committed or not. Errors: those of Status, and
 // ErrWaiting.
 func (c *Client) Log(ctx context.Context, member string, req *kvv1.LogEntriesRequest) (*kvv1.LogEntriesResponse, error) {
-	return inspect[kvv1.LogEntriesResponse](ctx, c, member, kvv1.Cluster_LogEntries_FullMethodName, req)
+	return c.inspect[kvv1.LogEntriesResponse](ctx, member, kvv1.Cluster_LogEntries_FullMethodName, req)
 }
 
 // Settings returns the settings of a member. Errors: those of Status.
 func (c *Client) Settings(ctx context.Context, member string) (*kvv1.SettingsResponse, error) {
-	return inspect[kvv1.SettingsResponse](ctx, c, member, kvv1.Cluster_Settings_FullMethodName, new(kvv1.SettingsRequest))
+	return c.inspect[kvv1.SettingsResponse](ctx, member,
+		kvv1.Cluster_Settings_FullMethodName, new(kvv1.SettingsRequest))
 }
 
 // CheckPeers returns what a member finds at the addresses of its -peers, which may take a second. The result is nil
 // for a member without -peers. Errors: those of Status.
 func (c *Client) CheckPeers(ctx context.Context, member string) (*kvv1.PeerCheck, error) {
 	req := &kvv1.StatusRequest{CheckPeers: true}
-	resp, err := inspect[kvv1.StatusResponse](ctx, c, member, kvv1.Cluster_Status_FullMethodName, req)
+	resp, err := c.inspect[kvv1.StatusResponse](ctx, member, kvv1.Cluster_Status_FullMethodName, req)
 	return resp.GetPeers(), err
 }
 
@@ -62,7 +63,7 @@ func (c *Client) CheckPeers(ctx context.Context, member string) (*kvv1.PeerCheck
 // Errors: those of Status.
 func (c *Client) CheckLinks(ctx context.Context, member string, others []string) ([]*kvv1.LinkCheck, error) {
 	req := &kvv1.StatusRequest{CheckLinks: others}
-	resp, err := inspect[kvv1.StatusResponse](ctx, c, member, kvv1.Cluster_Status_FullMethodName, req)
+	resp, err := c.inspect[kvv1.StatusResponse](ctx, member, kvv1.Cluster_Status_FullMethodName, req)
 	return resp.GetLinks(), err
 }
 
@@ -70,7 +71,8 @@ func (c *Client) CheckLinks(ctx context.Context, member string, others []string)
 // most a minute. With 0 it returns the steps that were recorded. Recording costs the member some
 // microseconds for each entry. Errors: those of Log.
 func (c *Client) Trace(ctx context.Context, member string, d time.Duration) (*kvv1.TraceResponse, error) {
-	return inspect[kvv1.TraceResponse](ctx, c, member, kvv1.Cluster_Trace_FullMethodName, &kvv1.TraceRequest{BeginMs: uint64(d.Milliseconds())})
+	return c.inspect[kvv1.TraceResponse](ctx, member,
+		kvv1.Cluster_Trace_FullMethodName, &kvv1.TraceRequest{BeginMs: uint64(d.Milliseconds())})
 }
 
 // StateHash returns the hash of a member's state after the log entry at index, or after the last
@@ -78,7 +80,8 @@ func (c *Client) Trace(ctx context.Context, member string, d time.Duration) (*kv
 // same entries have the same hash. Without a deadline it has a second more for each 4 MiB of data.
 // Errors: those of Log.
 func (c *Client) StateHash(ctx context.Context, member string, index uint64) (*kvv1.StateHashResponse, error) {
-	return invokeOnAllData[kvv1.StateHashResponse](ctx, c, route.Options{At: member, Local: true}, kvv1.Cluster_StateHash_FullMethodName, &kvv1.StateHashRequest{Index: index})
+	return c.invokeOnAllData[kvv1.StateHashResponse](ctx, route.Options{At: member, Local: true},
+		kvv1.Cluster_StateHash_FullMethodName, &kvv1.StateHashRequest{Index: index})
 }
 
 // Snapshot makes a member take a snapshot and truncate its log to the newest keep entries, or to
@@ -86,6 +89,7 @@ func (c *Client) StateHash(ctx context.Context, member string, index uint64) (*k
 // Without a deadline it has at least 15 s, and a second more for each 4 MiB of data; the member
 // finishes the snapshot in any case. Errors: ErrNothingNew, and those of Log.
 func (c *Client) Snapshot(ctx context.Context, member string, keep uint64) (*kvv1.SnapshotResponse, error) {
-	return invokeOnAllData[kvv1.SnapshotResponse](ctx, c, route.Options{Kind: route.Once, At: member, Local: true, Timeout: membershipTimeout},
+	o := route.Options{Kind: route.Once, At: member, Local: true, Timeout: membershipTimeout}
+	return c.invokeOnAllData[kvv1.SnapshotResponse](ctx, o,
 		kvv1.Cluster_Snapshot_FullMethodName, &kvv1.SnapshotRequest{KeepEntries: keep})
 }

@@ -127,7 +127,7 @@ func (c *Client) delete(
 // an unavailable cluster.
 func (c *Client) Compact(ctx context.Context, revision uint64) (Header, error) {
 	id := new(kvv1.RequestID)
-	resp, err := invoke[kvv1.CompactResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
+	resp, err := c.router.Invoke[kvv1.CompactResponse](ctx, route.Options{Kind: route.Write, ID: id},
 		kvv1.KV_Compact_FullMethodName, &kvv1.CompactRequest{Revision: revision, RequestId: id})
 	return headerOf(resp.GetHeader()), err
 }

@@ -24,7 +24,7 @@ func (c *Client) AddLearner(ctx context.Context, address string) (Member, error)
 // deadline it has as much time as AddMember. Errors: ErrMemberNotFound, ErrNodeUnreachable, ErrUpgrading below cluster
 // version 5, and those of an unavailable cluster.
 func (c *Client) PromoteMember(ctx context.Context, name string) (Member, error) {
-	resp, err := invokeOnAllData[kvv1.PromoteMemberResponse](ctx, c, changeMembership,
+	resp, err := c.invokeOnAllData[kvv1.PromoteMemberResponse](ctx, changeMembership,
 		kvv1.Cluster_PromoteMember_FullMethodName, &kvv1.PromoteMemberRequest{Name: name})
 	return memberOf(resp.GetMember()), err
 }
@@ -32,7 +32,7 @@ func (c *Client) PromoteMember(ctx context.Context, name string) (Member, error)
 // DemoteMember makes a member a permanent learner. A leader hands over first. It succeeds for such a learner, too.
 // Errors: those of RemoveMember, and ErrUpgrading below cluster version 5.
 func (c *Client) DemoteMember(ctx context.Context, name string) (Member, error) {
-	resp, err := invoke[kvv1.DemoteMemberResponse](ctx, c, changeMembership,
+	resp, err := c.router.Invoke[kvv1.DemoteMemberResponse](ctx, changeMembership,
 		kvv1.Cluster_DemoteMember_FullMethodName, &kvv1.DemoteMemberRequest{Name: name})
 	return memberOf(resp.GetMember()), err
 }

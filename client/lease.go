@@ -46,7 +46,7 @@ func (c *Client) grant(ctx context.Context, lease LeaseID, ttl time.Duration, mi
 		return GrantResult{}, err
 	}
 	id := new(kvv1.RequestID)
-	resp, err := invoke[kvv1.GrantLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
+	resp, err := c.router.Invoke[kvv1.GrantLeaseResponse](ctx, route.Options{Kind: route.Write, ID: id},
 		kvv1.Leases_GrantLease_FullMethodName,
 		&kvv1.GrantLeaseRequest{Lease: uint64(lease), TtlMs: ms, RequestId: id, Migrated: migrated})
 	return GrantResult{headerOf(resp.GetHeader()), LeaseID(resp.GetLease())}, err
@@ -86,7 +86,8 @@ type RevokeResult struct {
 // ended already, and those of an unavailable cluster.
 func (c *Client) Revoke(ctx context.Context, lease LeaseID) (RevokeResult, error) {
 	id := new(kvv1.RequestID)
-	resp, err := invoke[kvv1.RevokeLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id, DeletesMany: true},
+	o := route.Options{Kind: route.Write, ID: id, DeletesMany: true}
+	resp, err := c.router.Invoke[kvv1.RevokeLeaseResponse](ctx, o,
 		kvv1.Leases_RevokeLease_FullMethodName, &kvv1.RevokeLeaseRequest{Lease: uint64(lease), RequestId: id})
 	if resp.GetDeleted() == etcd.Uncounted {
 		return RevokeResult{Header: headerOf(resp.GetHeader()), Uncounted: true}, err
@@ -176,7 +177,7 @@ func (c *Client) TimeToLive(ctx context.Context, id LeaseID, opts ...ReadOption)
 	if err != nil {
 		return Lease{}, err
 	}
-	resp, err := invoke[kvv1.ListLeasesResponse](ctx, c, route.Options{At: o.at, Local: o.stale},
+	resp, err := c.router.Invoke[kvv1.ListLeasesResponse](ctx, route.Options{At: o.at, Local: o.stale},
 		kvv1.Leases_ListLeases_FullMethodName,
 		&kvv1.ListLeasesRequest{Lease: uint64(id), NoKeys: true, Consistency: consistency(o.stale)})
 	if len(resp.GetLeases()) == 0 || err != nil {
@@ -186,7 +187,7 @@ func (c *Client) TimeToLive(ctx context.Context, id LeaseID, opts ...ReadOption)
 }
 
 func (c *Client) listLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*kvv1.ListLeasesResponse, error) {
-	return invoke[kvv1.ListLeasesResponse](ctx, c, route.Options{}, kvv1.Leases_ListLeases_FullMethodName, req)
+	return c.router.Invoke[kvv1.ListLeasesResponse](ctx, route.Options{}, kvv1.Leases_ListLeases_FullMethodName, req)
 }
 
 func leaseOf(l *kvv1.LeaseStatus) Lease {

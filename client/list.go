@@ -44,7 +44,7 @@ func (c *Client) List(ctx context.Context, prefix string, opts ...ReadOption) (*
 	}
 	req := o.listRequest(cmp.Or(o.within.pointer(), new(Prefix(prefix))))
 	req.Consistency = consistency(o.stale)
-	p, err := openPages[kvv1.ListResponse](ctx, c, o, kvv1.KV_List_FullMethodName, req)
+	p, err := c.openPages[kvv1.ListResponse](ctx, o, kvv1.KV_List_FullMethodName, req)
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +169,7 @@ func (c *Client) History(ctx context.Context, key string, opts ...ReadOption) (*
 	if err != nil {
 		return nil, err
 	}
-	p, err := openPages[kvv1.HistoryResponse](ctx, c, o, kvv1.KV_History_FullMethodName,
+	p, err := c.openPages[kvv1.HistoryResponse](ctx, o, kvv1.KV_History_FullMethodName,
 		&kvv1.HistoryRequest{Key: []byte(key), Limit: uint64(o.limit), Consistency: consistency(o.stale)})
 	if err != nil {
 		return nil, err

@@ -90,22 +90,22 @@ type WriteOption func(*writeConfig)
 // IfRevision makes a Put or a Delete fail with ErrConflict unless the key's last change was at this revision; 0 means
 // that the key does not exist. A transaction has its conditions in Txn.If instead.
 func IfRevision(revision uint64) WriteOption {
-	return func(w *writeConfig) { set(&w.given, "IfRevision", &w.ifRevision, optional[uint64]{revision, true}) }
+	return func(w *writeConfig) { w.set("IfRevision", &w.ifRevision, optional[uint64]{revision, true}) }
 }
 
 // IfAbsent makes a Put or a Delete fail with ErrConflict if the key exists.
 func IfAbsent() WriteOption {
-	return func(w *writeConfig) { set(&w.given, "IfAbsent", &w.ifRevision, optional[uint64]{0, true}) }
+	return func(w *writeConfig) { w.set("IfAbsent", &w.ifRevision, optional[uint64]{0, true}) }
 }
 
 // Prev returns the key, or the keys of a deleted range, as they were before.
 func Prev() WriteOption {
-	return func(w *writeConfig) { set(&w.given, "Prev", &w.prev, true) }
+	return func(w *writeConfig) { w.set("Prev", &w.prev, true) }
 }
 
 // WithLease attaches the key to a lease. The key is deleted when the lease ends. 0 is no lease.
 func WithLease(id LeaseID) WriteOption {
-	return func(w *writeConfig) { set(&w.given, "WithLease", &w.lease, id) }
+	return func(w *writeConfig) { w.set("WithLease", &w.lease, id) }
 }
 
 // WithTTL deletes the key after d, 100 ms to 285 years, unless it is put again before. The key gets
@@ -115,26 +115,26 @@ func WithTTL(d time.Duration) WriteOption {
 		if d <= 0 {
 			w.refuse("the time to live is %v, but must be at least 100ms; leave out WithTTL to keep the key", d)
 		}
-		set(&w.given, "WithTTL", &w.ttl, d)
+		w.set("WithTTL", &w.ttl, d)
 	}
 }
 
 // KeepValue makes a put keep the key's value, and so change only its lease. The value of the put must be
 // empty. It fails with ErrKeyNotFound if the key does not exist.
 func KeepValue() WriteOption {
-	return func(w *writeConfig) { set(&w.given, "KeepValue", &w.keepValue, true) }
+	return func(w *writeConfig) { w.set("KeepValue", &w.keepValue, true) }
 }
 
 // KeepLease makes a put leave the key attached to its lease. It fails with ErrKeyNotFound if the key does
 // not exist.
 func KeepLease() WriteOption {
-	return func(w *writeConfig) { set(&w.given, "KeepLease", &w.keepLease, true) }
+	return func(w *writeConfig) { w.set("KeepLease", &w.keepLease, true) }
 }
 
 // Via sends the write to one member, by name or client address HOST:PORT, which forwards it to the
 // leader. If the member cannot be reached, the call fails at once. "" is any member.
 func Via(member string) WriteOption {
-	return func(w *writeConfig) { set(&w.given, "Via", &w.via, member) }
+	return func(w *writeConfig) { w.set("Via", &w.via, member) }
 }
 
 // SortBy is the order of a List. Keys that are equal by it are in ascending order, also with Reverse.
@@ -173,18 +173,18 @@ type ReadOption func(*readConfig)
 // Stale reads the state of the member that is asked, without a round to the others. It may be old;
 // Freshness says how old. It works without a leader.
 func Stale() ReadOption {
-	return func(r *readConfig) { set(&r.given, "Stale", &r.stale, true) }
+	return func(r *readConfig) { r.set("Stale", &r.stale, true) }
 }
 
 // AtRevision reads the state at a revision. 0 is the newest.
 func AtRevision(revision uint64) ReadOption {
-	return func(r *readConfig) { set(&r.given, "AtRevision", &r.revision, revision) }
+	return func(r *readConfig) { r.set("AtRevision", &r.revision, revision) }
 }
 
 // At asks one member, by name or client address HOST:PORT. If it cannot be reached, the call fails
 // at once. "" is any member.
 func At(member string) ReadOption {
-	return func(r *readConfig) { set(&r.given, "At", &r.at, member) }
+	return func(r *readConfig) { r.set("At", &r.at, member) }
 }
 
 // Limit bounds the number of keys in a List, of versions in a History, or of revisions in a RangeHistory. Without it,
@@ -194,40 +194,40 @@ func Limit(n int) ReadOption {
 		if n < 0 {
 			r.refuse("the limit is %d, but must not be negative", n)
 		}
-		set(&r.given, "Limit", &r.limit, n)
+		r.set("Limit", &r.limit, n)
 	}
 }
 
 // KeysOnly leaves the values out of a List or a RangeHistory. etcd 3.7 and later leave out the leases, too.
 func KeysOnly() ReadOption {
-	return func(r *readConfig) { set(&r.given, "KeysOnly", &r.keysOnly, true) }
+	return func(r *readConfig) { r.set("KeysOnly", &r.keysOnly, true) }
 }
 
 // CountOnly makes a List return the number of keys in its range, and no keys. It excludes Limit, ModifiedBetween and
 // CreatedBetween.
 func CountOnly() ReadOption {
-	return func(r *readConfig) { set(&r.given, "CountOnly", &r.countOnly, true) }
+	return func(r *readConfig) { r.set("CountOnly", &r.countOnly, true) }
 }
 
 // WithCount makes a List return the number of keys in its range, too. That includes the keys that Limit,
 // ModifiedBetween and CreatedBetween leave out.
 func WithCount() ReadOption {
-	return func(r *readConfig) { set(&r.given, "WithCount", &r.count, true) }
+	return func(r *readConfig) { r.set("WithCount", &r.count, true) }
 }
 
 // ModifiedBetween lists only keys with first <= ModRevision <= last. 0 is no bound.
 func ModifiedBetween(first, last uint64) ReadOption {
-	return func(r *readConfig) { set(&r.given, "ModifiedBetween", &r.modified, [2]uint64{first, last}) }
+	return func(r *readConfig) { r.set("ModifiedBetween", &r.modified, [2]uint64{first, last}) }
 }
 
 // CreatedBetween lists only keys with first <= CreateRevision <= last. 0 is no bound.
 func CreatedBetween(first, last uint64) ReadOption {
-	return func(r *readConfig) { set(&r.given, "CreatedBetween", &r.created, [2]uint64{first, last}) }
+	return func(r *readConfig) { r.set("CreatedBetween", &r.created, [2]uint64{first, last}) }
 }
 
 // Reverse makes a List descending.
 func Reverse() ReadOption {
-	return func(r *readConfig) { set(&r.given, "Reverse", &r.reverse, true) }
+	return func(r *readConfig) { r.set("Reverse", &r.reverse, true) }
 }
 
 // Sorted sets the order of a List. The default is SortByKey.
@@ -236,24 +236,24 @@ func Sorted(by SortBy) ReadOption {
 		if by > SortByValue {
 			r.refuse("unknown sort order %d", by)
 		}
-		set(&r.given, "Sorted", &r.sortBy, by)
+		r.set("Sorted", &r.sortBy, by)
 	}
 }
 
 // Within lists the keys of a range. The prefix of the List must be empty.
 func Within(keys Range) ReadOption {
-	return func(r *readConfig) { set(&r.given, "Within", &r.within, optional[Range]{keys, true}) }
+	return func(r *readConfig) { r.set("Within", &r.within, optional[Range]{keys, true}) }
 }
 
 // By selects the changes that a user has made, in a RangeHistory or in Differences. It fails with ErrNotSecured in an
 // open cluster.
 func By(user string) ReadOption {
-	return func(r *readConfig) { set(&r.given, "By", &r.author, user) }
+	return func(r *readConfig) { r.set("By", &r.author, user) }
 }
 
 // After leaves the changes up to a revision out of a RangeHistory.
 func After(revision uint64) ReadOption {
-	return func(r *readConfig) { set(&r.given, "After", &r.after, revision) }
+	return func(r *readConfig) { r.set("After", &r.after, revision) }
 }
 
 type watchConfig struct {
@@ -274,43 +274,43 @@ type WatchOption func(*watchConfig)
 // FromRevision begins with the changes of a revision, which may be in the future. By default, or
 // with 0, a watch begins with the next change.
 func FromRevision(revision uint64) WatchOption {
-	return func(w *watchConfig) { set(&w.given, "FromRevision", &w.from, revision) }
+	return func(w *watchConfig) { w.set("FromRevision", &w.from, revision) }
 }
 
 // WatchPrev adds to each change the key as it was before.
 func WatchPrev() WatchOption {
-	return func(w *watchConfig) { set(&w.given, "WatchPrev", &w.prev, true) }
+	return func(w *watchConfig) { w.set("WatchPrev", &w.prev, true) }
 }
 
 // WatchKeysOnly leaves the values out.
 func WatchKeysOnly() WatchOption {
-	return func(w *watchConfig) { set(&w.given, "WatchKeysOnly", &w.keysOnly, true) }
+	return func(w *watchConfig) { w.set("WatchKeysOnly", &w.keysOnly, true) }
 }
 
 // WithoutPuts leaves out the changes that put a key.
 func WithoutPuts() WatchOption {
-	return func(w *watchConfig) { set(&w.given, "WithoutPuts", &w.noPuts, true) }
+	return func(w *watchConfig) { w.set("WithoutPuts", &w.noPuts, true) }
 }
 
 // WithoutDeletes leaves out the changes that delete a key.
 func WithoutDeletes() WatchOption {
-	return func(w *watchConfig) { set(&w.given, "WithoutDeletes", &w.noDeletes, true) }
+	return func(w *watchConfig) { w.set("WithoutDeletes", &w.noDeletes, true) }
 }
 
 // Progress delivers empty Changes after about d without a change, so that the receiver knows how
 // far the watch has come. d is at least 100 ms.
 func Progress(d time.Duration) WatchOption {
-	return func(w *watchConfig) { set(&w.given, "Progress", &w.progress, d) }
+	return func(w *watchConfig) { w.set("Progress", &w.progress, d) }
 }
 
 // WatchStale begins the watch without a round to the other members, so it works without a leader. Unless FromRevision
 // names the start, the watch begins after the changes that the member has applied.
 func WatchStale() WatchOption {
-	return func(w *watchConfig) { set(&w.given, "WatchStale", &w.stale, true) }
+	return func(w *watchConfig) { w.set("WatchStale", &w.stale, true) }
 }
 
 // WatchAt watches at one member, by name or client address HOST:PORT. If it cannot be reached at
 // first, the call fails at once; later, the watch waits for it. "" is any member.
 func WatchAt(member string) WatchOption {
-	return func(w *watchConfig) { set(&w.given, "WatchAt", &w.at, member) }
+	return func(w *watchConfig) { w.set("WatchAt", &w.at, member) }
 }

@@ -48,7 +48,7 @@ type remainder[P any] interface {
 	check(first *P) error
 }
 
-func openPages[P any](ctx context.Context, c *Client, o readConfig, method string, req proto.Message) (
+func (c *Client) openPages[P any](ctx context.Context, o readConfig, method string, req proto.Message) (
 	*pages[P], error,
 ) {
 	p := &pages[P]{client: c, method: method, at: o.at, stale: o.stale, limit: o.limit}
@@ -66,7 +66,7 @@ func openPages[P any](ctx context.Context, c *Client, o readConfig, method strin
 
 func (p *pages[P]) open(req proto.Message) error {
 	o := route.Options{At: p.at, Local: p.stale, Cluster: p.header.GetClusterId()}
-	stream, err := route.Open[P](p.ctx, p.client.router, o, p.method, req)
+	stream, err := p.client.router.Open[P](p.ctx, o, p.method, req)
 	if err == nil {
 		p.stream = stream
 	}

@@ -36,7 +36,7 @@ func (c *Client) RangeHistory(ctx context.Context, keys Range, opts ...ReadOptio
 	req := &kvv1.ChangesRequest{
 		Range: keys.proto(), After: o.after, Author: o.author, Limit: uint64(o.limit), KeysOnly: o.keysOnly,
 	}
-	p, err := openPages[kvv1.ChangesResponse](ctx, c, readConfig{}, kvv1.KV_Changes_FullMethodName, req)
+	p, err := c.openPages[kvv1.ChangesResponse](ctx, readConfig{}, kvv1.KV_Changes_FullMethodName, req)
 	if err != nil {
 		return nil, err
 	}

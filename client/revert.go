@@ -47,7 +47,7 @@ func (c *Client) Revert(ctx context.Context, key string, revision uint64) (Rever
 		return c.revertLeased(ctx, then, now.KV)
 	}
 	id := new(kvv1.RequestID)
-	resp, err := invoke[kvv1.RevertResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
+	resp, err := c.router.Invoke[kvv1.RevertResponse](ctx, route.Options{Kind: route.Write, ID: id},
 		kvv1.KV_Revert_FullMethodName, &kvv1.RevertRequest{Key: []byte(key), Revision: revision, RequestId: id})
 	if errors.Is(err, ErrCompacted) && then.KV != nil {
 		r, err := c.Txn(ctx, putAndGet(*then.KV))

@@ -25,6 +25,6 @@ func (c *Client) RevisionAgo(ctx context.Context, d time.Duration) (uint64, erro
 }
 
 func (c *Client) revisionAt(ctx context.Context, req *kvv1.RevisionAtRequest) (uint64, error) {
-	resp, err := invoke[kvv1.RevisionAtResponse](ctx, c, route.Options{}, kvv1.KV_RevisionAt_FullMethodName, req)
+	resp, err := c.router.Invoke[kvv1.RevisionAtResponse](ctx, route.Options{}, kvv1.KV_RevisionAt_FullMethodName, req)
 	return resp.GetRevision(), err
 }

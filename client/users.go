@@ -40,14 +40,14 @@ type User struct {
 // AddUser adds a user, who can log in with a token from CreateToken. Errors: ErrUserExists, ErrInvalid,
 // ErrNotSecured, ErrPermissionDenied, and those of an unavailable cluster.
 func (c *Client) AddUser(ctx context.Context, name string, g Grants) error {
-	_, err := invoke[kvv1.AddUserResponse](ctx, c, route.Options{Kind: route.Once},
+	_, err := c.router.Invoke[kvv1.AddUserResponse](ctx, route.Options{Kind: route.Once},
 		kvv1.Auth_AddUser_FullMethodName, &kvv1.AddUserRequest{Name: name, Grants: g.message()})
 	return err
 }
 
 // SetGrants replaces the grants of a user, also for open watches. Errors: ErrUserNotFound, and as of AddUser.
 func (c *Client) SetGrants(ctx context.Context, name string, g Grants) error {
-	_, err := invoke[kvv1.SetGrantsResponse](ctx, c, route.Options{Kind: route.Once},
+	_, err := c.router.Invoke[kvv1.SetGrantsResponse](ctx, route.Options{Kind: route.Once},
 		kvv1.Auth_SetGrants_FullMethodName, &kvv1.SetGrantsRequest{Name: name, Grants: g.message()})
 	return err
 }
@@ -55,7 +55,7 @@ func (c *Client) SetGrants(ctx context.Context, name string, g Grants) error {
 // RemoveUser removes a user, revokes the user's certificates and tokens, and ends the user's watches. Errors: as
 // of SetGrants.
 func (c *Client) RemoveUser(ctx context.Context, name string) error {
-	_, err := invoke[kvv1.RemoveUserResponse](ctx, c, route.Options{Kind: route.Once},
+	_, err := c.router.Invoke[kvv1.RemoveUserResponse](ctx, route.Options{Kind: route.Once},
 		kvv1.Auth_RemoveUser_FullMethodName, &kvv1.RemoveUserRequest{Name: name})
 	return err
 }
@@ -63,7 +63,8 @@ func (c *Client) RemoveUser(ctx context.Context, name string) error {
 // Users returns all users by name to an admin, and only the caller to other users. On etcd it returns the user of
 // WithEtcd, with those permissions that are for a prefix. Errors: ErrNotSecured, and those of an unavailable cluster.
 func (c *Client) Users(ctx context.Context) ([]User, error) {
-	resp, err := invoke[kvv1.ListUsersResponse](ctx, c, route.Options{}, kvv1.Auth_ListUsers_FullMethodName, new(kvv1.ListUsersRequest))
+	resp, err := c.router.Invoke[kvv1.ListUsersResponse](ctx, route.Options{},
+		kvv1.Auth_ListUsers_FullMethodName, new(kvv1.ListUsersRequest))
 	var users []User
 	for _, u := range resp.GetUsers() {
 		g := u.GetGrants()
@@ -89,7 +90,7 @@ func (c *Client) CreateToken(ctx context.Context, r TokenRequest) (string, error
 	}
 	roundUp := func(d time.Duration) uint64 { return uint64((d + time.Millisecond - 1).Milliseconds()) }
 	// It may be repeated: the token of a lost response is of no use to anyone.
-	resp, err := invoke[kvv1.CreateTokenResponse](ctx, c, route.Options{},
+	resp, err := c.router.Invoke[kvv1.CreateTokenResponse](ctx, route.Options{},
 		kvv1.Auth_CreateToken_FullMethodName, &kvv1.CreateTokenRequest{User: r.User, TtlMs: roundUp(r.TTL), ValidMs: roundUp(r.Valid)})
 	return resp.GetToken(), err
 }

@@ -120,7 +120,7 @@ func (w *Watch) open() error {
 	local := w.req.StartRevision != 0 || w.req.Consistency == kvv1.Consistency_CONSISTENCY_STALE
 	o := route.Options{At: w.at, Local: local, Attempt: min(firstMessageTimeout, w.client.cfg.Timeout)}
 	o.Resumes, o.Cluster = w.stream != nil, w.ClusterID
-	s, err := route.Open[kvv1.WatchResponse](w.ctx, w.client.router, o, kvv1.KV_Watch_FullMethodName, w.req)
+	s, err := w.client.router.Open[kvv1.WatchResponse](w.ctx, o, kvv1.KV_Watch_FullMethodName, w.req)
 	if err != nil {
 		return err
 	}

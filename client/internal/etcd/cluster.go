@@ -13,7 +13,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -88,13 +87,13 @@ func (s server) header(ctx context.Context, h *pb.ResponseHeader) *kvv1.Header {
 }
 
 // inspect makes a call that most releases allow to anyone. It logs in only if it must, because that needs a leader.
-func inspect[Q, R any](ctx context.Context, s server, method func(context.Context, Q, ...grpc.CallOption) (R, error), req Q) (R, error) {
+func (s server) inspect[Q, R any](ctx context.Context, method unaryMethod[Q, R], req Q) (R, error) {
 	if s.all.login.token.Load() == nil {
 		if resp, err := method(ctx, req); !needsToken(err) && !is(err, rpctypes.ErrGRPCPermissionDenied) {
 			return resp, err
 		}
 	}
-	resp, err := callLocal(ctx, s, method, req)
+	resp, err := s.callLocal(ctx, method, req)
 	if is(err, rpctypes.ErrGRPCNoLeader) { // the token has expired
 		if resp, err := method(ctx, req); err == nil {
 			return resp, nil
@@ -105,13 +104,13 @@ func inspect[Q, R any](ctx context.Context, s server, method func(context.Contex
 
 // refresh asks for the status and the members. Neither needs a leader or adds to the log.
 func (s server) refresh(ctx context.Context) (*state, error) {
-	status, err := inspect(ctx, s, pb.NewMaintenanceClient(s.conn).Status, new(pb.StatusRequest))
+	status, err := s.inspect(ctx, pb.NewMaintenanceClient(s.conn).Status, new(pb.StatusRequest))
 	if err != nil && !is(err, rpctypes.ErrGRPCPermissionDenied) {
 		return nil, err
 	}
 	var list *pb.MemberListResponse
 	if !status.GetIsLearner() { // which does not tell
-		if list, err = inspect(ctx, s, pb.NewClusterClient(s.conn).MemberList, new(pb.MemberListRequest)); err != nil {
+		if list, err = s.inspect(ctx, pb.NewClusterClient(s.conn).MemberList, new(pb.MemberListRequest)); err != nil {
 			return nil, err
 		}
 	}
@@ -217,7 +216,7 @@ func (s server) transfer(ctx context.Context, r *kvv1.TransferLeadershipRequest)
 		return nil, kverr.ErrMemberNotFound.Withf("member %q does not exist", r.GetName())
 	}
 	next := st.members[i]
-	_, err = call(ctx, s, pb.NewMaintenanceClient(s.conn).MoveLeader, &pb.MoveLeaderRequest{TargetID: next.id})
+	_, err = s.call(ctx, pb.NewMaintenanceClient(s.conn).MoveLeader, &pb.MoveLeaderRequest{TargetID: next.id})
 	if leader := st.find(st.status.GetLeader()); is(err, rpctypes.ErrGRPCNotLeader) {
 		return nil, kverr.ErrNotLeader.WithLeader(kverr.Leader{Name: leader.GetName(), Address: leader.GetKvAddress(), Term: st.term})
 	} else if err != nil {

@@ -215,14 +215,17 @@ func unsupported(method string) error {
 	return kverr.ErrUnsupported.Withf("etcd has no counterpart of %s", method[strings.LastIndex(method, "/")+1:])
 }
 
+// unaryMethod is a method of one of etcd's gRPC clients.
+type unaryMethod[Q, R any] = func(context.Context, Q, ...grpc.CallOption) (R, error)
+
 // call makes a unary call of etcd. Unless the member has a leader, it refuses the call at once and for certain, so
 // that another member can be tried.
-func call[Q, R any](ctx context.Context, s server, method func(context.Context, Q, ...grpc.CallOption) (R, error), req Q) (R, error) {
-	return callLocal(requireLeader(ctx), s, method, req)
+func (s server) call[Q, R any](ctx context.Context, method unaryMethod[Q, R], req Q) (R, error) {
+	return s.callLocal(requireLeader(ctx), method, req)
 }
 
 // callLocal makes a unary call that needs no leader.
-func callLocal[Q, R any](ctx context.Context, s server, method func(context.Context, Q, ...grpc.CallOption) (R, error), req Q) (resp R, err error) {
+func (s server) callLocal[Q, R any](ctx context.Context, method unaryMethod[Q, R], req Q) (resp R, err error) {
 	err = s.authenticated(ctx, func(ctx context.Context) (err error) {
 		resp, err = method(ctx, req)
 		return err

@@ -41,7 +41,7 @@ func (s server) compact(ctx context.Context, r *kvv1.CompactRequest) (*kvv1.Comp
 	if r.Revision == 1 { // nothing is before it
 		return &kvv1.CompactResponse{Header: s.header(ctx, now.Header)}, nil
 	}
-	resp, err := call(ctx, s, s.kv().Compact, &pb.CompactionRequest{Revision: probe.Revision - 1})
+	resp, err := s.call(ctx, s.kv().Compact, &pb.CompactionRequest{Revision: probe.Revision - 1})
 	if err != nil {
 		return nil, s.explainRevision(aside(ctx), err, probe)
 	}
@@ -182,7 +182,7 @@ func (s *search) probe(ctx context.Context, from, to int64) (int64, error) {
 	for revision := from; revision < to; revision++ {
 		txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: at(revision)}})
 	}
-	resp, err := callLocal(ctx, s.server, s.kv().Txn, txn)
+	resp, err := s.callLocal(ctx, s.kv().Txn, txn)
 	for i, answer := range slices.Backward(resp.GetResponses()) {
 		if answer.GetResponseRange().GetCount() > 0 {
 			return from + int64(i), nil

@@ -31,7 +31,8 @@ func (s server) grant(ctx context.Context, r *kvv1.GrantLeaseRequest) (*kvv1.Gra
 	if r.TtlMs < uint64(leastTTL.Milliseconds()) {
 		return nil, kverr.ErrInvalid.Withf("the time to live is %d ms, but must be between %d ms and 285 years", r.TtlMs, leastTTL.Milliseconds())
 	}
-	resp, err := call(ctx, s, s.lease().LeaseGrant, &pb.LeaseGrantRequest{ID: int64(r.Lease), TTL: signed((r.TtlMs + 999) / 1000)})
+	grant := &pb.LeaseGrantRequest{ID: int64(r.Lease), TTL: signed((r.TtlMs + 999) / 1000)}
+	resp, err := s.call(ctx, s.lease().LeaseGrant, grant)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +73,7 @@ func (s server) revoke(ctx context.Context, r *kvv1.RevokeLeaseRequest) (*kvv1.R
 	} else if err != nil {
 		return nil, err
 	}
-	resp, err := call(ctx, s, s.lease().LeaseRevoke, &pb.LeaseRevokeRequest{ID: int64(r.Lease)})
+	resp, err := s.call(ctx, s.lease().LeaseRevoke, &pb.LeaseRevokeRequest{ID: int64(r.Lease)})
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +82,7 @@ func (s server) revoke(ctx context.Context, r *kvv1.RevokeLeaseRequest) (*kvv1.R
 
 // leaseStatus returns a lease. With its keys, that needs the right to read them.
 func (s server) leaseStatus(ctx context.Context, id uint64, keys bool) (*kvv1.LeaseStatus, error) {
-	resp, err := call(ctx, s, s.lease().LeaseTimeToLive, &pb.LeaseTimeToLiveRequest{ID: int64(id), Keys: keys})
+	resp, err := s.call(ctx, s.lease().LeaseTimeToLive, &pb.LeaseTimeToLiveRequest{ID: int64(id), Keys: keys})
 	if err != nil {
 		return nil, translate(err)
 	} else if resp.GrantedTTL == 0 {
@@ -142,7 +143,7 @@ func ListingLeases(ctx context.Context, idsOnly bool) context.Context {
 // after returns the IDs above one, in order.
 func (l *leaseListing) after(ctx context.Context, s server, id uint64) ([]uint64, error) {
 	if l.ids.Load() == nil {
-		resp, err := call(ctx, s, s.lease().LeaseLeases, new(pb.LeaseLeasesRequest))
+		resp, err := s.call(ctx, s.lease().LeaseLeases, new(pb.LeaseLeasesRequest))
 		if err != nil {
 			return nil, err
 		}

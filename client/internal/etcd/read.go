@@ -31,9 +31,9 @@ func (s server) read(ctx context.Context, q *pb.RangeRequest) (*pb.RangeResponse
 
 func (s server) rangeOf(ctx context.Context, q *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if q.Serializable {
-		return callLocal(ctx, s, s.kv().Range, q)
+		return s.callLocal(ctx, s.kv().Range, q)
 	}
-	return call(ctx, s, s.kv().Range, q)
+	return s.call(ctx, s.kv().Range, q)
 }
 
 func (s server) get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetResponse, error) {

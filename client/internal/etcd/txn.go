@@ -47,9 +47,9 @@ func (s server) txn(ctx context.Context, r *kvv1.TxnRequest) (*kvv1.TxnResponse,
 // commit sends a transaction. One that is a single delete goes as such: a full etcd 3.4 refuses every transaction.
 func (s server) commit(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
 	if len(req.Compare) > 0 || len(req.Failure) > 0 || len(req.Success) != 1 || req.Success[0].GetRequestDeleteRange() == nil {
-		return call(ctx, s, s.kv().Txn, req)
+		return s.call(ctx, s.kv().Txn, req)
 	}
-	resp, err := call(ctx, s, s.kv().DeleteRange, req.Success[0].GetRequestDeleteRange())
+	resp, err := s.call(ctx, s.kv().DeleteRange, req.Success[0].GetRequestDeleteRange())
 	op := &pb.ResponseOp{Response: &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: resp}}
 	return &pb.TxnResponse{Header: resp.GetHeader(), Succeeded: true, Responses: []*pb.ResponseOp{op}}, err
 }
@@ -58,7 +58,7 @@ func (s server) commit(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse
 func (s server) revokeUnused(ctx context.Context, t translation) {
 	for _, put := range t.timed {
 		if put.Lease != 0 {
-			_, _ = call(aside(ctx), s, s.lease().LeaseRevoke, &pb.LeaseRevokeRequest{ID: put.Lease})
+			_, _ = s.call(aside(ctx), s.lease().LeaseRevoke, &pb.LeaseRevokeRequest{ID: put.Lease})
 		}
 	}
 }

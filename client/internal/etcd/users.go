@@ -18,7 +18,7 @@ func (s server) users(ctx context.Context) (*kvv1.ListUsersResponse, error) {
 	if name == "" {
 		return nil, unsupported(kvv1.Auth_ListUsers_FullMethodName)
 	}
-	user, err := call(ctx, s, auth.UserGet, &pb.AuthUserGetRequest{Name: name})
+	user, err := s.call(ctx, auth.UserGet, &pb.AuthUserGetRequest{Name: name})
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (s server) users(ctx context.Context) (*kvv1.ListUsersResponse, error) {
 			grants.Admin = true
 			continue
 		}
-		role, err := call(ctx, s, auth.RoleGet, &pb.AuthRoleGetRequest{Role: roleName})
+		role, err := s.call(ctx, auth.RoleGet, &pb.AuthRoleGetRequest{Role: roleName})
 		if err != nil {
 			return nil, err
 		}

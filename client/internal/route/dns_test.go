@@ -117,7 +117,7 @@ func (n *network) router(t *testing.T, timeout time.Duration, addresses ...strin
 
 func askStatus(ctx context.Context, r *Router, member string) error {
 	o := Options{At: member, Local: true}
-	_, err := Invoke[kvv1.StatusResponse](ctx, r, o, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
+	_, err := r.Invoke[kvv1.StatusResponse](ctx, o, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
 	return err
 }
 
@@ -170,7 +170,7 @@ func TestLookupOfOneMemberDoesNotDelayAnother(t *testing.T) {
 		go s.Serve(l)
 		defer s.Stop()
 		r := n.router(t, 30*time.Second, "10.0.0.5:1", "db1:1")
-		_, err := Invoke[kvv1.MembersResponse](t.Context(), r, Options{},
+		_, err := r.Invoke[kvv1.MembersResponse](t.Context(), Options{},
 			kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest))
 		if took := time.Since(began); err != nil || took > 3*time.Second {
 			t.Errorf("after %s: %v", took, err)

@@ -29,8 +29,8 @@ func (r *Router) Do(ctx context.Context, o Options, call *mux.Call) error {
 	return nil
 }
 
-// Invoke sends a unary request. method is its full name. M is the type of the response.
-func Invoke[M any](ctx context.Context, r *Router, o Options, method string, req proto.Message) (*M, error) {
+// Invoke sends a unary request. method is its full name. M is the type of the response, which is nil after an error.
+func (r *Router) Invoke[M any](ctx context.Context, o Options, method string, req proto.Message) (*M, error) {
 	q := request{Options: o.forMethod(method), send: unary[M](method, req)}
 	if err := r.run(ctx, &q); err != nil {
 		return nil, err

@@ -91,7 +91,7 @@ func (r *Router) refreshMembers(address string, h *kvv1.Header, maxAge time.Dura
 	r.Go(func(ctx context.Context) {
 		defer close(asked.done)
 		const method = kvv1.Cluster_Members_FullMethodName
-		m := peek[kvv1.MembersResponse](ctx, r, address, method, new(kvv1.MembersRequest), learnTimeout)
+		m := r.peek[kvv1.MembersResponse](ctx, address, method, new(kvv1.MembersRequest), learnTimeout)
 		if m.GetFromLeader() && m.GetHeader().GetTerm() >= r.members.leaderTerm() {
 			r.Learn(m)
 		}

@@ -17,7 +17,7 @@ func (r *Router) findMember(ctx context.Context, q *request) (err error) {
 	}
 	q.address, err = r.addressOf(ctx, q)
 	if err == nil && q.Kind == Write && r.members.applied.Load() == 0 {
-		_, err = Invoke[kvv1.StatusResponse](ctx, r, Options{At: q.address, Local: true},
+		_, err = r.Invoke[kvv1.StatusResponse](ctx, Options{At: q.address, Local: true},
 			kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
 	}
 	return err

@@ -70,7 +70,7 @@ func (r *Router) askSuspect(address string, ended func(*kvv1.StatusResponse)) {
 		const method = kvv1.Cluster_Status_FullMethodName
 		var status *kvv1.StatusResponse
 		for i := 0; i < 2 && status == nil; i++ { // if the connection has broken, the second question dials again
-			status = peek[kvv1.StatusResponse](ctx, r, address, method, new(kvv1.StatusRequest), suspectTimeout)
+			status = r.peek[kvv1.StatusResponse](ctx, address, method, new(kvv1.StatusRequest), suspectTimeout)
 		}
 		if status != nil {
 			r.members.lookout.alive.Store(address, signOfLife{status, time.Now()})

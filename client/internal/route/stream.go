@@ -35,9 +35,9 @@ type Stream[M any] struct {
 
 // Open sends a request whose answer is a stream, and returns when the first message is there. The
 // stream lives until ctx ends or Close is called.
-func Open[M any](ctx context.Context, r *Router, o Options, method string, req proto.Message) (*Stream[M], error) {
+func (r *Router) Open[M any](ctx context.Context, o Options, method string, req proto.Message) (*Stream[M], error) {
 	q := request{Options: o.forMethod(method), send: func(attempt context.Context, c *conn) (answer, error) {
-		return open[M](ctx, attempt, c, method, req)
+		return c.open[M](ctx, attempt, method, req)
 	}}
 	if err := r.run(ctx, &q); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func Open[M any](ctx context.Context, r *Router, o Options, method string, req p
 func (s *Stream[M]) GetHeader() *kvv1.Header { return any(s.First).(Response).GetHeader() }
 
 // open opens a stream that lives under ctx. Until its first message it also ends with the attempt.
-func open[M any](ctx, attempt context.Context, c *conn, method string, req proto.Message) (_ *Stream[M], err error) {
+func (c *conn) open[M any](ctx, attempt context.Context, method string, req proto.Message) (_ *Stream[M], err error) {
 	if md, ok := metadata.FromOutgoingContext(attempt); ok {
 		ctx = metadata.NewOutgoingContext(ctx, md)
 	}

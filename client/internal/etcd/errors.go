@@ -59,8 +59,9 @@ var failures = []failure{
 
 // is reports whether err is an error of etcd. Only its text is the same in all versions, and some wrap it.
 func is(err, etcd error) bool {
-	s, ok := status.FromError(err)
-	return err != nil && ok && !errors.As(err, new(*kverr.Error)) && strings.HasSuffix(s.Message(), status.Convert(etcd).Message())
+	s, isStatus := status.FromError(err)
+	_, isOurs := errors.AsType[*kverr.Error](err)
+	return err != nil && isStatus && !isOurs && strings.HasSuffix(s.Message(), status.Convert(etcd).Message())
 }
 
 // translate returns an error of etcd as one of ours. Those of gRPC stay as they are.
@@ -74,15 +75,17 @@ func translate(err error) error {
 			return f.ours.WithCause(kverr.Advise(errors.New(status.Convert(f.etcd).Message()), f.advice))
 		}
 	}
-	if s, ok := status.FromError(err); ok && strings.HasPrefix(s.Message(), "etcdserver: ") && !errors.As(err, new(*kverr.Error)) {
+	s, isStatus := status.FromError(err)
+	_, isOurs := errors.AsType[*kverr.Error](err)
+	if isStatus && !isOurs && strings.HasPrefix(s.Message(), "etcdserver: ") {
 		switch s.Code() {
 		case codes.Unavailable:
 			return kverr.ErrLostConnection.Withf("%s", s.Message())
 		case codes.Unknown, codes.DataLoss, codes.FailedPrecondition:
 			return kverr.ErrInternal.Withf("%s", s.Message())
 		}
-	} else if ok && s.Message() == "raft proposal dropped" { // during a transfer or an election; not appended to the log
-		return kverr.ErrNoLeader
+	} else if isStatus && s.Message() == "raft proposal dropped" {
+		return kverr.ErrNoLeader // during a transfer or an election; not appended to the log
 	}
 	return err
 }

@@ -27,8 +27,8 @@ type Options struct {
 	// Resumes: the request, which has an Attempt, continues a stream that has ended. It looks for a member that has
 	// room as long as its context lasts, while a new stream is refused with ErrOverloaded.
 	Resumes bool
-	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again as long
-	// as a member is applying the log.
+	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again
+	// as long as a member is applying the log.
 	DeletesMany bool
 	// Lasting, if not nil, keeps the last attempt at a call of the kind Once open when the request ends.
 	Lasting *Lasting

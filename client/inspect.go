@@ -89,6 +89,12 @@ func (c *Client) StateHash(ctx context.Context, member string, index uint64) (*k
 // Without a deadline it has at least 15 s, and a second more for each 4 MiB of data; the member
 // finishes the snapshot in any case. Errors: ErrNothingNew, and those of Log.
 func (c *Client) Snapshot(ctx context.Context, member string, keep uint64) (*kvv1.SnapshotResponse, error) {
+	// Another member may have the address by now, and would truncate its own log. The status finds the right address.
+	if member != "" {
+		if _, err := c.Status(ctx, member); err != nil {
+			return nil, kverr.From(err).WithOutcome(NotDone)
+		}
+	}
 	o := route.Options{Kind: route.Once, At: member, Local: true, Timeout: membershipTimeout}
 	return c.invokeOnAllData[kvv1.SnapshotResponse](ctx, o,
 		kvv1.Cluster_Snapshot_FullMethodName, &kvv1.SnapshotRequest{KeepEntries: keep})

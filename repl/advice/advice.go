@@ -15,7 +15,8 @@ import (
 // Line is a statement, what the shell has made of it, and where it comes from.
 type Line struct {
 	syntax.Statement
-	// Origin is nil for a line that another command runs, such as `expect`. That command's line has had its advice.
+	// Origin is nil for a line that another command runs, such as the `get a` in `expect get a == 1`.
+	// Such a line gets no warnings and no corrected line, because the shell gives those for the whole line.
 	*Origin
 
 	// Command, Args and Flags are what could be parsed. Each may be nil.
@@ -34,7 +35,7 @@ type Line struct {
 	// NoNode is that of the session's script.Connection.
 	NoNode func() string
 
-	shared []string // the flags that Run has taken out of a single command
+	shared []string // the flags that Check has taken out of a single command
 }
 
 // Origin is the text around a statement.
@@ -47,14 +48,13 @@ type Origin struct {
 	Unquoted string
 }
 
-// Run is the one step of advice. It calls run, unless the line could not be parsed or is refused:
-//
-//  1. It refuses words that would lose characters, and lookalikes of the syntax (quoting.go).
-//  2. It refuses a line that is valid but probably a mistake, and remarks on other valid lines (mistaken.go, stars.go).
-//  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
-//  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
-//  5. It tells a person in plain words that two clusters have met (../condition/twoclusters.go).
-func (l *Line) Run(ctx context.Context, unparsed error, run func() error) error {
+// Check is called before a line runs, with the error of parsing it. It returns nil if the line may run. It refuses
+// words that would lose characters (quoting.go), and a valid line that is probably a mistake (mistaken.go, stars.go).
+// On other valid lines it may print a remark. A nil Line gives no advice.
+func (l *Line) Check(ctx context.Context, unparsed error) error {
+	if l == nil {
+		return unparsed
+	}
 	if l.Origin != nil {
 		l.warnOfVariables()
 	}
@@ -75,13 +75,22 @@ func (l *Line) Run(ctx context.Context, unparsed error, run func() error) error 
 	if l.Single && l.Origin != nil {
 		err = l.doubtArguments(err)
 	}
-	if err == nil {
-		if l.Origin != nil {
-			l.remark()
-		}
-		err = run()
+	if err == nil && l.Origin != nil {
+		l.remark()
 	}
 	l.explainShellFlag(unparsed)
+	return err
+}
+
+// AddTo adds advice to the error of Check or of the command, which may be nil:
+//
+//   - the line that works instead (instead.go, shell.go),
+//   - why the cluster has no leader (leaderless.go), or how to start a node if none runs (nonode.go),
+//   - that other members may still answer, if the shell knows only one address (shell.go).
+func (l *Line) AddTo(err error) error {
+	if l == nil {
+		return err
+	}
 	if l.Origin != nil {
 		l.addInstead(err)
 	}

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
+	"kv/client"
 	"kv/repl/advice"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -14,118 +17,134 @@ import (
 	"kv/repl/waiting"
 )
 
-// do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
-// shall end. alone says that the command is the only one of its line.
+// do carries out one statement, such as `put color green`. It returns the exit code, and whether the session shall end.
+// from is the text around the statement, and alone says that no other statement is on its line.
 func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Origin, alone bool) (code int, exit bool) {
-	defer waiting.Hold(ctx)() // of a command that runs this one
+	defer waiting.Hold(ctx)() // if a command such as `every` runs this one, hide the waiting line of that command
 	out := s.newOutput(ctx)
-	result := session.Result{Began: time.Now()}
-	env := *s.Env
-	env.Client = s.Connection().Client
-	env.Output, env.Person = out, questioned{env.Person, out, &result}
-	env.Screen = s.Out.Format == print.Table
+	env := s.newEnv(out)
 
-	observed := &session.Command{Env: &env, Text: st.Text, Refused: true}
-	c, err := s.execute(ctx, &env, st, from, func(c *call) error {
-		observed.Parsed, observed.Refused, c.out = c.parsed, false, out
-		ctx := session.AllowBackground(ctx, alone && s.canRunInBackground(c))
-		return s.attend(ctx, observed, c, func() time.Duration { return time.Since(result.Began) })
-	})
-	if observed.Refused {
-		observed.Parsed = c.parsed
+	// 1. Parse: find the command, and read its flags and arguments.
+	c, err := s.parse(env, st, from)
+
+	// 2. Check: refuse a line that is probably a mistake.
+	err = c.advice.Check(ctx, err)
+	observed := &session.Command{Env: env, Text: st.Text, Parsed: c.parsed, Refused: err != nil}
+
+	// 3. Run the command, and print its answer.
+	if err == nil {
+		c.out = out
+		ctx, waitingLine := s.announce(ctx, observed, c, alone)
+		err = s.run(ctx, env, c)
+		if !observed.JSON {
+			err = waitingLine.Explain(ctx, err) // adds what the command was waiting for
+		}
+		waitingLine.End()
+	}
+
+	// 4. Print the command's notes, and its error with advice.
+	err = c.advice.AddTo(err)
+	if observed.Refused { // observers, such as a lesson, also learn of a line that has not run
 		observed.Begin(ctx, s.Observers)
 	}
 	s.spoilBlock(err)
-	for _, note := range out.notes {
-		_ = s.Err.Line(print.Visible(note)) // there is nowhere else to report it
-	}
-	result.Answer, result.Err = c.answer, err
-	defer observed.End(result) // what the observers print follows the error
-	if stopped := new(command.ScriptError); errors.As(err, &stopped) && stopped.Exit {
-		return stopped.ExitCode, true
-	}
-	return s.conclude(err, st.Line, c.format), false
+	out.printNotes()
+	code, exit = s.report(err, st.Line, c.format)
+	observed.End(session.Result{Answer: c.answer, Err: err, Declined: out.declined, Began: out.began})
+	return code, exit
 }
 
-// attend runs a call and prints its answer. Meanwhile it shows the call's progress, or what it is waiting for. took
-// returns the time that the call has taken.
-func (s *Session) attend(ctx context.Context, observed *session.Command, c *call, took func() time.Duration) error {
-	env := observed.Env
-	remarks := *s.Err
-	remarks.Format = cmp.Or(c.format, remarks.Format)
-	c.out.progress = remarks.Progress()
-	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen(), waitingStyle(env, remarks.Format))
-	defer line.End()
-	c.out.ctx = ctx
-	ctx = context.WithValue(ctx, outputKey{}, c.out)
-	observed.JSON = remarks.Format == print.JSON || remarks.Format == print.JSONLines
-	ctx = observed.Begin(ctx, s.Observers)
-
-	err := s.runPaged(ctx, env, c, func(p print.Printer, answer any) error {
-		p.Format = cmp.Or(c.format, p.Format)
-		if goesOn, ok := answer.(session.BackgroundAnswer); ok {
-			return session.WatchesIn(env).Start(env, goesOn, p)
-		}
-		if s.Env.Interactive() || p.Format != print.Table {
-			return p.Value(answer, took())
-		}
-		return p.Value(answer, 0)
-	})
-	if observed.JSON {
+// run calls the function of a command, and prints its answer.
+func (s *Session) run(ctx context.Context, env *command.Env, c *call) error {
+	if err := s.checkAllowed(ctx, env, c); err != nil {
 		return err
 	}
-	return line.Explain(ctx, err)
-}
+	running, closeReader, err := s.openReader(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer closeReader()
+	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
+	noteWrite := session.BeginWrite(env, c.Name, c.began)
 
-// waitingScreen returns where a person sees what their command is waiting for, or nil if no person does. In a pipeline
-// another program may have the terminal. The programs of kv that have no Global flags, such as `kv node`, draw on the
-// terminal themselves.
-func (s *Session) waitingScreen() *print.Printer {
-	switch {
-	case s.Env.IsGuest() && s.Env.Interactive():
-		return s.Out
-	case s.Env.Interactive() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
-		return s.Err
+	c.answer, err = c.run(context.WithValue(running, wordsKey{}, c.words), env, c.args)
+
+	if err == nil || print.IsList(c.answer) { // a command such as `check` fails, and still lists what it has found
+		printErr := s.printAnswer(ctx, env, c)
+		if printErr != nil && c.Writes && !print.IsList(c.answer) {
+			const done = "The command was carried out. Only its answer could not be printed."
+			return &command.PartialError{Err: printErr, Done: done}
+		}
+		err = errors.Join(printErr, err)
+	}
+	if err != nil {
+		return c.failed(env, err)
+	}
+	if c.Writes {
+		noteWrite()
 	}
 	return nil
 }
 
-// waitingStyle says how the waiting line of a command appears on its waitingScreen. A script may run on a terminal,
-// too, and shares it with other programs.
-func waitingStyle(env *command.Env, format print.Format) waiting.Style {
+// printAnswer sends the answer of a call to where it belongs.
+func (s *Session) printAnswer(ctx context.Context, env *command.Env, c *call) (err error) {
+	p := *s.Out
+	p.Format = cmp.Or(c.format, p.Format)
+	var took time.Duration // a table shows it only at the prompt and on the page
+	if s.Env.Interactive() || p.Format != print.Table {
+		took = time.Since(c.out.began)
+	}
+	watch, isWatch := c.answer.(session.BackgroundAnswer)
 	switch {
-	case env.Interactive(), env.Typed() && format == print.Table:
-		return waiting.Redrawn
-	case onWindows && format == print.Table: // Windows cannot tell who has typed a command
-		return waiting.Once
+	case c.out.reader != nil:
+		err = s.printToReader(ctx, c)
+	case c.isAsked:
+		err = c.keepAnswer()
+	case isWatch:
+		err = session.WatchesIn(env).Start(env, watch, p)
+	case c.out.pager != nil && !print.IsEndless(c.answer):
+		p.Out = c.out.pager
+		err = c.out.pager.wait(p.Value(c.answer, took))
+	default:
+		err = p.Value(c.answer, took)
 	}
-	return waiting.Hidden
+	if ctx.Err() != nil && print.IsEndless(c.answer) { // Ctrl-C is the regular end of such an answer
+		return nil
+	}
+	return err
 }
 
-// canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.
-func (s *Session) canRunInBackground(c *call) bool {
-	isTyped := s.Env.AtPrompt() && !s.prompted && s.script == nil
-	return isTyped && s.Out.Terminal && c.reader == "" && session.WatchesIn(s.Env).HasPrompt()
+// checkAllowed returns an error if a command cannot work in this session, before it has done a part of its work.
+func (s *Session) checkAllowed(ctx context.Context, env *command.Env, c *call) error {
+	switch {
+	case c.NotOnEtcd != "" && env.Client != nil && env.Client.IsEtcd(ctx):
+		return client.ErrUnsupported.Withf("`%s` has no counterpart on etcd: %s", c.Name, c.NotOnEtcd)
+	case env.IsGuest() && slices.Contains(s.NotForGuests, c.Command):
+		return fmt.Errorf("`kv %s` uses files or programs, which are not available here", c.Name)
+	case c.isSecret() && c.reader == "":
+		return keepPrivate(s.Out.Out)
+	}
+	return nil
 }
 
-// execute parses a statement, and hands the call to run in the step of advice. from is nil for a statement that another
-// command runs.
-func (s *Session) execute(
-	ctx context.Context, env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
-) (*call, error) {
-	if err := s.checkLimits(st); err != nil {
-		return new(call), err
+// failed completes the error of a command. An error of usage gets the command's name. A failed write is marked as one,
+// and is remembered for `why`.
+func (c *call) failed(env *command.Env, err error) error {
+	if usage, ok := errors.AsType[*command.UsageError](err); ok {
+		usage.Command = cmp.Or(usage.Command, c.Command)
+		return err
 	}
-	st = s.keepBackslashes(st)
-	parse := s.parse
-	if from != nil && s.collects(st) {
-		parse = s.collect
+	if !c.Writes {
+		return err
 	}
-	c, err := parse(env, st)
-	line := advice.Line{
-		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
-		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err,
-		Typed: s.typed(), Single: s.Single, NoNode: s.Connection().NoNode,
+	env.State.FailedWrite.Store(&command.FailedWrite{Line: c.text, Err: err, Began: c.began, Ended: time.Now()})
+	return &command.WriteError{Err: err}
+}
+
+// report prints the error of a statement, if it has one. The error by which `exit` ends the session is not printed.
+func (s *Session) report(err error, line int, format print.Format) (code int, exit bool) {
+	if stopped, ok := errors.AsType[*command.ScriptError](err); ok && stopped.Exit {
+		return stopped.ExitCode, true
 	}
-	return c, line.Run(ctx, err, func() error { return run(c) })
+	return s.conclude(err, line, format), false
 }

@@ -7,7 +7,6 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/waiting"
 )
 
@@ -21,10 +20,23 @@ type output struct {
 	notes    []string
 	progress func(text string)
 	reader   *reader // the program behind `|` or `>`, nil for none
+	pager    *pager  // nil for none
+
+	began    time.Time // see session.Result
+	declined bool      // see session.Result
 }
 
 func (s *Session) newOutput(ctx context.Context) *output {
-	return &output{session: s, ctx: ctx, progress: func(string) {}}
+	return &output{session: s, ctx: ctx, progress: func(string) {}, began: time.Now()}
+}
+
+// newEnv returns the Env for one command, which the command and its observers may change.
+func (s *Session) newEnv(out *output) *command.Env {
+	env := *s.Env
+	env.Client = s.Connection().Client
+	env.Output, env.Person = out, questioned{env.Person, out}
+	env.Screen = s.Out.Format == print.Table
+	return &env
 }
 
 func (o *output) Print(answer any) error {
@@ -36,12 +48,22 @@ func (o *output) Note(format string, args ...any) {
 	o.notes = append(o.notes, fmt.Sprintf(format, args...))
 }
 
+func (o *output) printNotes() {
+	for _, note := range o.notes {
+		_ = o.session.Err.Line(print.Visible(note)) // there is nowhere else to report it
+	}
+}
+
 func (o *output) Warn(text string) {
 	defer waiting.Hold(o.ctx)()
 	_ = o.session.Err.Line(print.Visible(text)) // there is nowhere else to report it
 }
 
-func (o *output) Progress(text string) { o.progress(text) }
+func (o *output) Progress(text string) {
+	if o.pager == nil || !o.pager.started() {
+		o.progress(text)
+	}
+}
 
 // outputKey gives the output of a command to the commands that it asks, such as the `add` in `set n = add`.
 type outputKey struct{}
@@ -59,19 +81,18 @@ func (o askedOutput) Warn(text string) {
 	}
 }
 
-// questioned is the session's Person during one command. It notes in the command's result what the person has answered.
+// questioned is the session's Person during one command. It notes in the command's output what the person has answered.
 type questioned struct {
 	command.Person
-	out    *output
-	result *session.Result
+	out *output
 }
 
 func (q questioned) Confirm(question string) bool {
 	defer waiting.Hold(q.out.ctx)()
 	asked := time.Now()
 	yes := q.Person.Confirm(question)
-	q.result.Began = q.result.Began.Add(time.Since(asked)) // the time of a person is not the command's
-	q.result.Declined = q.result.Declined || !yes
+	q.out.began = q.out.began.Add(time.Since(asked)) // the time of a person is not the command's
+	q.out.declined = q.out.declined || !yes
 	return yes
 }
 

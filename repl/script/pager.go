@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"strings"
 
-	"kv/repl/command"
 	"kv/repl/job"
 	"kv/repl/print"
 )
@@ -65,30 +64,6 @@ func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
 	cmd.Env = append(os.Environ(), lessSettings()...)
 	p.program = newReader(ctx, cmd, quit)
 	return p
-}
-
-// runPaged is run for a command whose answer is printed, by a pager if there is one for it.
-func (s *Session) runPaged(ctx context.Context, env *command.Env, c *call, show func(p print.Printer, answer any) error) error {
-	running, quit := context.WithCancel(ctx)
-	defer quit()
-	p := s.pagerFor(ctx, c, quit)
-	if p == nil {
-		return s.run(ctx, env, c, func(answer any) error { return show(*s.Out, answer) })
-	}
-	progress := c.out.progress
-	c.out.progress = func(text string) {
-		if !p.started() {
-			progress(text)
-		}
-	}
-	return s.run(running, env, c, func(answer any) error {
-		out := *s.Out
-		if print.IsEndless(answer) {
-			return show(out, answer)
-		}
-		out.Out = p
-		return p.wait(show(out, answer))
-	})
 }
 
 func (p *pager) started() bool { return p.program.in != nil }

@@ -44,7 +44,7 @@ func (o *output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Unwrap is for print.JournalPrefix.
+// Unwrap is for journal.Prefix.
 func (o *output) Unwrap() io.Writer { return o.to }
 
 // drain writes until nothing waits.

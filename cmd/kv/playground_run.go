@@ -21,6 +21,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/job"
 	"kv/repl/page"
+	"kv/repl/print"
 	"kv/repl/script"
 )
 
@@ -153,7 +154,7 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 		if code != exitNotExecutable && code != exitNotFound || len(cfg.Playground.Actions()) > 0 {
 			p.report(context.WithoutCancel(ctx), session, code)
 		}
-		return &command.ScriptError{ExitCode: code}
+		return &print.ScriptError{ExitCode: code}
 	})
 }
 

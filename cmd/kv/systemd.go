@@ -6,8 +6,8 @@ import (
 	"net"
 	"os"
 
+	"kv/internal/journal"
 	"kv/internal/words"
-	"kv/repl/print"
 )
 
 // This file has what a node tells systemd: that it has started, and the priority of each line of its log.
@@ -34,7 +34,7 @@ func notifyReady() error {
 
 // withPriorities returns the writer for a text or JSON handler of package slog whose log goes to w.
 func withPriorities(w io.Writer) io.Writer {
-	if print.JournalPrefix(w, slog.LevelError) == "" {
+	if journal.Prefix(w, slog.LevelError) == "" {
 		return w
 	}
 	return journalLog{w}
@@ -52,6 +52,6 @@ func (j journalLog) Write(record []byte) (int, error) {
 	if field := levelField().FindSubmatch(record); field != nil {
 		_ = level.UnmarshalText(field[1]) // the handler has written it
 	}
-	_, err := io.WriteString(j.to, print.JournalPrefix(j.to, level)+string(record))
+	_, err := io.WriteString(j.to, journal.Prefix(j.to, level)+string(record))
 	return len(record), err
 }

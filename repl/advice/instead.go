@@ -8,6 +8,7 @@ import (
 
 	"kv/internal/words"
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -16,8 +17,8 @@ import (
 // addInstead adds the line that works to an error.
 func (l *Line) addInstead(err error) {
 	st, before, source := l.Statement, l.Before, l.Source
-	var usage *command.UsageError
-	var unknown *command.UnknownCommandError
+	var usage *print.UsageError
+	var unknown *print.UnknownCommandError
 	switch {
 	case errors.As(err, &usage):
 		if l.endsWithAddress() { // any line would run on another cluster

@@ -6,14 +6,13 @@ import (
 
 	"kv/client"
 	"kv/proto/kverr"
-	"kv/repl/command"
 	"kv/repl/print"
 )
 
 // adviseStart tells a person whose command has reached no member how to start a node, if none runs.
 func (l *Line) adviseStart(err error) error {
-	verdict, isVerdict := errors.AsType[*command.VerdictError](err)
-	unreachable := errors.Is(err, client.ErrUnreachable) || (isVerdict && verdict.Kind == command.Unavailable)
+	verdict, isVerdict := errors.AsType[*print.VerdictError](err)
+	unreachable := errors.Is(err, client.ErrUnreachable) || (isVerdict && verdict.Kind == print.Unavailable)
 	if !unreachable || (!l.Typed && !l.Single) || l.NoNode == nil || kverr.AdviceOf(err) != "" {
 		return err
 	}
@@ -23,7 +22,7 @@ func (l *Line) adviseStart(err error) error {
 	advice := l.NoNode()
 	if isVerdict && advice != "" { // a verdict has its advice in its text, after the first line
 		finding, _, _ := strings.Cut(verdict.Text, "\n")
-		return &command.VerdictError{Text: finding + "\n" + advice, Kind: verdict.Kind}
+		return &print.VerdictError{Text: finding + "\n" + advice, Kind: verdict.Kind}
 	}
 	return kverr.Advise(err, advice)
 }

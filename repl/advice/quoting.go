@@ -39,7 +39,7 @@ func (l *Line) checkLoss(unparsed error) error {
 		loss, meant, asIs = l.mendBlock()
 	}
 	switch {
-	case loss.Kind == 0, loss.Kind == syntax.LostQuotes && errors.As(unparsed, new(*command.UsageError)):
+	case loss.Kind == 0, loss.Kind == syntax.LostQuotes && errors.As(unparsed, new(*print.UsageError)):
 		return unparsed // addInstead puts quotes around all words of the value
 	case loss.Kind == syntax.NotUTF8:
 		return refusal(loss.Why)

@@ -8,6 +8,7 @@ import (
 	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // This file is about what is chosen when a shell is started: its cluster, and the flags for all of its commands.
@@ -20,7 +21,7 @@ var shellFlags = map[string]string{
 
 // explainShellFlag replaces the text of a usage error if the line has a flag that belongs to the whole shell.
 func (l *Line) explainShellFlag(err error) {
-	var usage *command.UsageError
+	var usage *print.UsageError
 	if l.Single || l.Env.Host == nil { // the visitor of a page cannot start a shell
 		return
 	}

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"kv/repl/print"
 )
 
 // Command is something a person can type.
@@ -70,6 +72,9 @@ type Command struct {
 	// nil. named is the command whose name the arguments begin with, unless that is quoted; nil for none. instead is a
 	// line to show after the text, or "". With Overwrites, Remark only adds a sentence to that refusal.
 	Remark func(env *Env, args []string, named *Command) (text, instead string)
+	// CheckRest returns an error if the text after a `;`, a `|` or a line end looks like more arguments, which the shell
+	// has cut off; may be nil. `arrange` has it, because courses print `;` and `|` between logs.
+	CheckRest func(rest string) error
 
 	// The next five fields matter only if the command is given as the arguments of kv.
 
@@ -111,6 +116,19 @@ type Run func(ctx context.Context, env *Env, args []string) (any, error)
 
 // Unchanged is the answer of a command that the person did not confirm.
 const Unchanged = "Nothing was changed."
+
+// Misuse returns an error about the arguments of the running command.
+func Misuse(format string, args ...any) error {
+	return &print.UsageError{Text: fmt.Sprintf(format, args...)}
+}
+
+// NotFound returns an error about something that does not exist.
+func NotFound(format string, args ...any) error {
+	return &print.VerdictError{Text: fmt.Sprintf(format, args...), Kind: print.Absent}
+}
+
+// FullName returns Name, for a print.UsageError.
+func (c *Command) FullName() string { return c.Name }
 
 // flags returns the flags of the command and the function that runs with them. common
 // defines flags that all commands share; it may be nil.

@@ -9,6 +9,7 @@ import (
 
 	"kv/internal/moment"
 	"kv/internal/words"
+	"kv/repl/print"
 )
 
 // Parsed is a valid command in the one form that all ways to write it share. Do not change it.
@@ -28,7 +29,7 @@ type Parsed struct {
 // Parse reads the words after the name of the command. Flags may stand anywhere, with one
 // dash or two; "--" ends them. If the command wraps another one, its flags end at the first
 // argument. A flag takes one value, which is not empty; see Allow. common defines flags that
-// all commands share; it may be nil. The error is a *UsageError, or flag.ErrHelp after -help.
+// all commands share; it may be nil. The error is a *print.UsageError, or flag.ErrHelp after -help.
 // With an error, Parsed has what was read.
 func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, parsed Parsed, err error) {
 	f, run := c.flags(common)
@@ -51,8 +52,8 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, pa
 		call.Args = slices.Clone(call.Args) // they may be the caller's words
 		err = c.resolvePaths(call.Args)
 	}
-	if usage, ok := errors.AsType[*UsageError](err); ok {
-		if usage.unknownFlag != "" && usage.Command == nil { // a Translation may have let another command answer
+	if usage, ok := errors.AsType[*print.UsageError](err); ok {
+		if usage.UnknownFlag != "" && usage.Command == nil { // a Translation may have let another command answer
 			c.adviseOnFlag(usage, f, words)
 		}
 		usage.Command = c
@@ -171,7 +172,7 @@ func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, e
 	taken := 1
 	switch {
 	case known == nil:
-		return 0, &UsageError{Text: "unknown flag " + words[0], unknownFlag: name}
+		return 0, &print.UsageError{Text: "unknown flag " + words[0], UnknownFlag: name}
 	case joined:
 	case IsSwitch(known):
 		value = "true"

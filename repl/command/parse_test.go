@@ -49,7 +49,7 @@ func TestParse(t *testing.T) {
 		if got != want {
 			t.Errorf("%q: %s, want %s", line, got, want)
 		}
-		if usage := new(UsageError); err != nil && !errors.Is(err, flag.ErrHelp) && (!errors.As(err, &usage) || usage.Command != put) {
+		if usage := new(print.UsageError); err != nil && !errors.Is(err, flag.ErrHelp) && (!errors.As(err, &usage) || usage.Command != put) {
 			t.Errorf("%q: %v is no usage error of put", line, err)
 		}
 	}

@@ -16,7 +16,6 @@ const (
 	File         = "FILE"
 	From         = "FROM" // a key or a prefix, as is To
 	Key          = "KEY"
-	Log          = "LOG" // of a Raft node, as courses write it
 	Member       = "MEMBER"
 	Node         = "NODE"
 	Pattern      = "PATTERN"

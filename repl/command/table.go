@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/repl/keyspace"
+	"kv/repl/print"
 )
 
 // Table is all commands of a shell, in groups.
@@ -55,10 +56,10 @@ func (t Table) Find(words []string) (c *Command, n int, err error) {
 	}
 	hint := t.FindHint("", words)
 	if hint.Text != "" {
-		return nil, 0, &UnknownCommandError{hint.Name, hint.Text}
+		return nil, 0, &print.UnknownCommandError{Name: hint.Name, Hint: hint.Text}
 	}
 	first := strings.ToLower(words[0])
-	unknown := &UnknownCommandError{strings.Join(words[:min(2, len(words))], " "), "see `help`"}
+	unknown := &print.UnknownCommandError{Name: strings.Join(words[:min(2, len(words))], " "), Hint: "see `help`"}
 	if family := t.family(first); len(family) > 0 {
 		unknown.Hint = fmt.Sprintf("%s goes with %s", first, strings.Join(family, ", "))
 	} else if unknown.Name = words[0]; Nearest(first, t.Names()) != "" {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kv/internal/words"
+	"kv/repl/print"
 )
 
 // This file answers a flag that a command does not have.
@@ -15,13 +16,13 @@ import (
 var textArguments = []string{Key, "VALUE", "TEXT", "ARGUMENT"}
 
 // adviseOnFlag adds to the error about an unknown flag what to write instead.
-func (c *Command) adviseOnFlag(usage *UsageError, f *flag.FlagSet, line []string) {
-	foreign := c.ForeignFlags[usage.unknownFlag]
+func (c *Command) adviseOnFlag(usage *print.UsageError, f *flag.FlagSet, line []string) {
+	foreign := c.ForeignFlags[usage.UnknownFlag]
 	if foreign != "" {
-		usage.Text = "unknown flag --" + usage.unknownFlag + "; " + foreign
+		usage.Text = "unknown flag --" + usage.UnknownFlag + "; " + foreign
 		return
 	}
-	instead := c.insteadOfFlag(usage.unknownFlag, f, line)
+	instead := c.insteadOfFlag(usage.UnknownFlag, f, line)
 	if instead != "" {
 		usage.Text += "; " + instead
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"kv/internal/journal"
 )
 
 const (
@@ -181,7 +183,7 @@ func (s *supervisor) warn() {
 }
 
 func printWarning(text string) {
-	fmt.Fprintln(os.Stderr, JournalPrefix(os.Stderr, slog.LevelWarn)+text)
+	fmt.Fprintln(os.Stderr, journal.Prefix(os.Stderr, slog.LevelWarn)+text)
 }
 
 // outcome returns the last report of a job that is finished.

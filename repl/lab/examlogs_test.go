@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"kv/node/playground"
-	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // TestLogsAsPeopleCopyThem: a vertical bar separates the arguments here, as the shell has split them.
@@ -54,7 +54,7 @@ func TestSlipsInLogs(t *testing.T) {
 		strings.Repeat("n1=1 ", 8):        "the limit is 7 nodes",
 	} {
 		_, err := ParseLogs(strings.Fields(line))
-		usage, isUsage := errors.AsType[*command.UsageError](err)
+		usage, isUsage := errors.AsType[*print.UsageError](err)
 		if !isUsage || !strings.Contains(usage.Text, want) || !strings.HasSuffix(usage.Text, "n1=1,1,4 n2=1,1") {
 			t.Errorf("%.40q: %v", line, err)
 		}

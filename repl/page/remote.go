@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // Remote returns a function for command.Env.Remote. It runs commands at the page with a link, which is that of
@@ -40,7 +41,7 @@ func Remote(link string) func(ctx context.Context, g command.Guest, line string,
 			case *r.Code == 0:
 				return nil
 			default:
-				return &command.ScriptError{ExitCode: *r.Code}
+				return &print.ScriptError{ExitCode: *r.Code}
 			}
 		}
 	}

@@ -11,7 +11,6 @@ import (
 
 	"kv/internal/safefile"
 	"kv/proto/kverr"
-	"kv/repl/command"
 	"kv/repl/syntax"
 )
 
@@ -54,11 +53,11 @@ const longUsage = 160
 // Describe puts an error into words; that of nil are empty.
 func Describe(err error) Failure {
 	var (
-		usage   *command.UsageError
+		usage   *UsageError
 		parse   *syntax.Error
-		verdict *command.VerdictError
-		partial *command.PartialError
-		script  *command.ScriptError
+		verdict *VerdictError
+		partial *PartialError
+		script  *ScriptError
 	)
 	switch {
 	case err == nil:
@@ -66,7 +65,7 @@ func Describe(err error) Failure {
 	case errors.As(err, &script):
 		return Failure{Error: script.Error(), ExitCode: script.ExitCode}
 	case errors.As(err, &partial):
-		f := Describe(&command.WriteError{Err: partial.Err})
+		f := Describe(&WriteError{Err: partial.Err})
 		f.Outcome, f.Advice = partlyDone, partial.Done
 		if f.ExitCode == ExitFailed { // which promises that nothing was written
 			f.ExitCode = ExitUnknown
@@ -77,25 +76,25 @@ func Describe(err error) Failure {
 		if usage.Command != nil {
 			f.Advice = "usage: " + usage.Command.Usage()
 			if len(f.Advice) > longUsage {
-				f.Advice = "See `help " + usage.Command.Name + "`."
+				f.Advice = "See `help " + usage.Command.FullName() + "`."
 			}
 		}
 		f.Advice = cmp.Or(kverr.AdviceOf(err), f.Advice)
 		return f
-	case errors.As(err, new(*command.UnknownCommandError)), errors.As(err, new(safefile.LimitError)):
+	case errors.As(err, new(*UnknownCommandError)), errors.As(err, new(safefile.LimitError)):
 		return Failure{Error: err.Error(), ExitCode: ExitUsage}
 	case errors.As(err, &parse):
 		return Failure{Error: parse.Error(), ExitCode: ExitUsage}
 	case errors.As(err, &verdict):
-		return Failure{Error: verdict.Text, ExitCode: [...]int{command.Unmet: ExitFailed, command.Absent: ExitNotFound, command.Violated: ExitViolated,
-			command.Undecided: ExitNoAnswer, command.Unavailable: ExitNoQuorum}[verdict.Kind]}
+		return Failure{Error: verdict.Text, ExitCode: [...]int{Unmet: ExitFailed, Absent: ExitNotFound, Violated: ExitViolated,
+			Undecided: ExitNoAnswer, Unavailable: ExitNoQuorum}[verdict.Kind]}
 	}
 	var known *kverr.Error
 	if !errors.As(err, &known) && !isContext(err) {
 		return Failure{Error: err.Error(), Advice: kverr.AdviceOf(err), ExitCode: ExitFailed}
 	}
 	e := kverr.From(err)
-	return describe(e, cmp.Or(kverr.AdviceOf(err), advice[e.Reason]), errors.As(err, new(*command.WriteError)))
+	return describe(e, cmp.Or(kverr.AdviceOf(err), advice[e.Reason]), errors.As(err, new(*WriteError)))
 }
 
 // IsLasting reports whether an error of the cluster would recur if the request were repeated.
@@ -222,7 +221,7 @@ func reportOf(f Failure, place string) report {
 // goes before each line. It returns the exit code.
 func (p *Printer) Error(err error, place string) int {
 	f := Describe(err)
-	if script := new(command.ScriptError); errors.As(err, &script) && script.Text == "" {
+	if script := new(ScriptError); errors.As(err, &script) && script.Text == "" {
 		return f.ExitCode
 	}
 	if p.Format == JSON || p.Format == JSONLines {
@@ -234,7 +233,7 @@ func (p *Printer) Error(err error, place string) int {
 		f.Error, f.Advice = p.Reword(f.Error), p.Reword(f.Advice)
 	}
 	lines := []string{color.RedString("error: ") + Visible(f.Error)}
-	if errors.As(err, new(*command.VerdictError)) {
+	if errors.As(err, new(*VerdictError)) {
 		lines = []string{color.RedString("%s", Visible(f.Error))} // an answer, not a failure
 	}
 	if f.Outcome == "not done" {

@@ -12,7 +12,6 @@ import (
 	"unicode/utf8"
 
 	"kv/client"
-	"kv/repl/command"
 )
 
 // json prints an answer as one object or array. An answer without an end gets an object for each element.
@@ -28,7 +27,7 @@ func (p *Printer) json(v any, e encoder) error {
 		before = ",\n"
 		return p.object(v, e, "")
 	})
-	var verdict *command.VerdictError
+	var verdict *VerdictError
 	if err != nil && !errors.As(err, &verdict) {
 		return err // without the closing bracket, so that a part is not taken for the whole
 	}

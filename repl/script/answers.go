@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -98,7 +99,7 @@ func (s *Session) checkHelp(c *call, words []string) error {
 	if len(others) < 2 || s.typed() || (s.Single && s.ByPerson) {
 		return nil
 	}
-	return &command.UsageError{Command: c.Command, Text: "nothing was done, because -h and -help ask for help. " +
+	return &print.UsageError{Command: c.Command, Text: "nothing was done, because -h and -help ask for help. " +
 		"To pass such a word as text, write the flags first, then --, and then the arguments"}
 }
 

@@ -77,7 +77,7 @@ func (s *Session) commands() []*command.Command {
 			Name: "exit", Aliases: []string{"quit"}, Help: "Leave the shell; Ctrl-D does, too.",
 			InTransaction: command.BesideTransaction,
 			Run: func(context.Context, *command.Env, []string) (any, error) {
-				return nil, &command.ScriptError{Exit: true}
+				return nil, &print.ScriptError{Exit: true}
 			},
 		},
 	}
@@ -121,7 +121,7 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 	}
 	if s.Single { // notAKey has named `put`, which a usage error would repeat
 		const text = "nothing was stored: a variable lasts only in the shell or in a script, and put stores a key"
-		return nil, &command.ScriptError{ExitCode: print.ExitUsage, Text: text}
+		return nil, &print.ScriptError{ExitCode: print.ExitUsage, Text: text}
 	}
 	text, isCommand := strings.CutPrefix(args[1], "=")
 	if !isCommand {
@@ -204,7 +204,7 @@ func (s *Session) source(ctx context.Context, env *command.Env, args []string) (
 	defer file.Close()
 	sourced := &script{name: name, args: args[1:], outer: s.script, origins: s.originsOf(ctx, args[1:])}
 	if code, exit := s.play(ctx, file, sourced); exit || code != print.ExitOK {
-		return nil, &command.ScriptError{ExitCode: code, Exit: exit}
+		return nil, &print.ScriptError{ExitCode: code, Exit: exit}
 	}
 	return nil, nil
 }

@@ -73,7 +73,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call) error {
 		printErr := s.printAnswer(ctx, env, c)
 		if printErr != nil && c.Writes && !print.IsList(c.answer) {
 			const done = "The command was carried out. Only its answer could not be printed."
-			return &command.PartialError{Err: printErr, Done: done}
+			return &print.PartialError{Err: printErr, Done: done}
 		}
 		err = errors.Join(printErr, err)
 	}
@@ -130,20 +130,22 @@ func (s *Session) checkAllowed(ctx context.Context, env *command.Env, c *call) e
 // failed completes the error of a command. An error of usage gets the command's name. A failed write is marked as one,
 // and is remembered for `why`.
 func (c *call) failed(env *command.Env, err error) error {
-	if usage, ok := errors.AsType[*command.UsageError](err); ok {
-		usage.Command = cmp.Or(usage.Command, c.Command)
+	if usage, ok := errors.AsType[*print.UsageError](err); ok {
+		if usage.Command == nil {
+			usage.Command = c.Command
+		}
 		return err
 	}
 	if !c.Writes {
 		return err
 	}
 	env.State.FailedWrite.Store(&command.FailedWrite{Line: c.text, Err: err, Began: c.began, Ended: time.Now()})
-	return &command.WriteError{Err: err}
+	return &print.WriteError{Err: err}
 }
 
 // report prints the error of a statement, if it has one. The error by which `exit` ends the session is not printed.
 func (s *Session) report(err error, line int, format print.Format) (code int, exit bool) {
-	if stopped, ok := errors.AsType[*command.ScriptError](err); ok && stopped.Exit {
+	if stopped, ok := errors.AsType[*print.ScriptError](err); ok && stopped.Exit {
 		return stopped.ExitCode, true
 	}
 	return s.conclude(err, line, format), false

@@ -130,7 +130,7 @@ func unmet(e *Expectation, member, found string, err error) error {
 	if member != "" {
 		found += "  (at " + member + ")"
 	}
-	verdict := &command.VerdictError{Text: fmt.Sprintf("expected %s\nfound    %s", e.Written, found)}
+	verdict := &print.VerdictError{Text: fmt.Sprintf("expected %s\nfound    %s", e.Written, found)}
 	if err != nil {
 		return verdict
 	}

@@ -39,7 +39,7 @@ func MayChange(c *command.Command, args []string) bool {
 // been, and `chaos` gives its verdict after its faults.
 func isRefusal(c *command.Command, err error) bool {
 	if err != nil && c.Writes {
-		err = &command.WriteError{Err: err}
+		err = &print.WriteError{Err: err}
 	}
 	switch print.Describe(err).ExitCode {
 	case print.ExitOK, print.ExitUnknown, print.ExitViolated, print.ExitNoAnswer:

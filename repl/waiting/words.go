@@ -12,6 +12,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/lab"
+	"kv/repl/print"
 	"kv/repl/session"
 )
 
@@ -107,7 +108,7 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 
 // withCommandCause is withCause for the error of a whole command, which may have done a part of its work.
 func withCommandCause(err error, cause, advice string) error {
-	if partial, ok := errors.AsType[*command.PartialError](err); ok {
+	if partial, ok := errors.AsType[*print.PartialError](err); ok {
 		partial.Err = withCause(partial.Err, cause, advice)
 		return err
 	}

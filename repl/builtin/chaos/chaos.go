@@ -130,9 +130,9 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 
 // verdict returns the verdict of a run that did not pass.
 func (r *run) verdict(err error) error {
-	v := &command.VerdictError{Kind: command.Undecided, Text: "NO RESULT"}
-	if errors.As(err, new(*command.VerdictError)) {
-		v.Kind, v.Text = command.Violated, "FAIL"
+	v := &print.VerdictError{Kind: print.Undecided, Text: "NO RESULT"}
+	if errors.As(err, new(*print.VerdictError)) {
+		v.Kind, v.Text = print.Violated, "FAIL"
 	}
 	v.Text += fmt.Sprintf("  %v\nRepeat the run with: %s", err, r)
 	return v

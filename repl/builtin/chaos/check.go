@@ -42,7 +42,7 @@ var checkCommand = &command.Command{
 			}
 			r := run()
 			if r.Operations == 0 {
-				return nil, &command.VerdictError{Kind: command.Undecided, Text: "There is nothing to check yet: read and write keys, or run `load 500`."}
+				return nil, &print.VerdictError{Kind: print.Undecided, Text: "There is nothing to check yet: read and write keys, or run `load 500`."}
 			}
 			if err := drawPage(env, *file, r); err != nil {
 				return nil, err
@@ -78,7 +78,7 @@ func verdictOf(ctx context.Context, env *command.Env, r check.Report) (any, erro
 	}
 	if r.Linearizable && r.Unchecked > 0 {
 		const format = "Undecided: %d of %s could not be checked, because their keys may be among the forgotten ones."
-		return nil, &command.VerdictError{Kind: command.Undecided, Text: fmt.Sprintf(format, r.Unchecked, all)}
+		return nil, &print.VerdictError{Kind: print.Undecided, Text: fmt.Sprintf(format, r.Unchecked, all)}
 	}
 	if r.Linearizable {
 		return all, nil
@@ -89,7 +89,7 @@ func verdictOf(ctx context.Context, env *command.Env, r check.Report) (any, erro
 	} else if lies := liesOf(ctx, env); len(lies) > 0 {
 		text += "\nThe likely cause is " + words.List(lies) + ". Raft does not tolerate a node that lies."
 	}
-	return proofOf(r), &command.VerdictError{Kind: command.Violated, Text: text}
+	return proofOf(r), &print.VerdictError{Kind: print.Violated, Text: text}
 }
 
 // eventsWait bounds the search for lies among the events of a member.

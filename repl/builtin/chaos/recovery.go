@@ -11,7 +11,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
-	"kv/repl/command"
+	"kv/repl/print"
 )
 
 const (
@@ -74,7 +74,7 @@ func (r *run) retry(ctx context.Context, try func(ctx context.Context) error) er
 		for _, node := range r.cluster.Nodes() {
 			if node.State == playground.Diverged {
 				stopped := &playground.StateError{Node: node.Name, State: node.State}
-				return &command.VerdictError{Kind: command.Violated, Text: stopped.Error()}
+				return &print.VerdictError{Kind: print.Violated, Text: stopped.Error()}
 			}
 		}
 		if !r.wait(ctx, retryPause) {
@@ -165,7 +165,7 @@ func (r *run) compare(context.Context) error {
 	switch all := strings.Join(seen, ", "); {
 	case diverged:
 		text := "nodes have applied the same log entries but have different data: " + all
-		return &command.VerdictError{Kind: command.Violated, Text: text}
+		return &print.VerdictError{Kind: print.Violated, Text: text}
 	case missing != nil:
 		return missing
 	case len(hashes) > 1:

@@ -10,7 +10,7 @@ import (
 	"kv/node/members/safeguard"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
-	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // A node that does not run has no data to compare. That is neither agreement nor a difference.
@@ -23,7 +23,7 @@ func TestCompareNodesThatDoNotRun(t *testing.T) {
 				t.Fatal(err)
 			}
 			err := r.compare(t.Context())
-			isVerdict := errors.As(err, new(*command.VerdictError))
+			isVerdict := errors.As(err, new(*print.VerdictError))
 			if err == nil || isVerdict || !strings.Contains(err.Error(), "n1 does not run") {
 				t.Errorf("after %s was killed: %v", name, err)
 			}

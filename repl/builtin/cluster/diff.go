@@ -153,7 +153,7 @@ func judgeHashes(all []hashed) ([]same, error) {
 		groups[i].Members = append(groups[i].Members, h.Member)
 	}
 	undecided := func(format string, args ...any) error {
-		return &command.VerdictError{Text: fmt.Sprintf(format, args...), Kind: command.Undecided}
+		return &print.VerdictError{Text: fmt.Sprintf(format, args...), Kind: print.Undecided}
 	}
 	switch {
 	case len(groups) == 0:
@@ -161,7 +161,7 @@ func judgeHashes(all []hashed) ([]same, error) {
 	case !sameIndex(all):
 		return nil, undecided("The members were never at the same log entry while they were asked. Try again with fewer writes.")
 	case len(groups) > 1:
-		return groups, &command.VerdictError{Kind: command.Violated, Text: fmt.Sprintf(
+		return groups, &print.VerdictError{Kind: print.Violated, Text: fmt.Sprintf(
 			"The members have different data after log entry %d. This must never happen: stop the cluster and keep the data directories.", groups[0].Index)}
 	case len(silent) > 0:
 		return groups, undecided("Only %s can be compared.\n%s", strings.Join(groups[0].Members, ", "), strings.Join(silent, "\n"))

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/repl/command"
+	"kv/repl/print"
 )
 
 func TestJudgeHashes(t *testing.T) {
@@ -18,21 +18,21 @@ func TestJudgeHashes(t *testing.T) {
 	}
 	silent := hashed{Err: client.ErrUnreachable}
 	late := hashed{Err: client.ErrTimeout}
-	none := command.Verdict(99)
+	none := print.Verdict(99)
 	for _, c := range []struct {
 		answers []hashed
 		groups  string
-		kind    command.Verdict
+		kind    print.Verdict
 		text    string
 	}{
 		{[]hashed{at(7, "a")}, "[[n1]]", none, ""},
 		{[]hashed{at(7, "a"), at(7, "a"), at(7, "a")}, "[[n1 n2 n3]]", none, ""},
-		{[]hashed{at(7, "a"), at(7, "b"), at(7, "a")}, "[[n1 n3] [n2]]", command.Violated, "after log entry 7"},
-		{[]hashed{at(7, "a"), at(7, "b"), silent}, "[[n1] [n2]]", command.Violated, "after log entry 7"},
-		{[]hashed{at(7, "a"), late, at(7, "a")}, "[[n1 n3]]", command.Undecided, "n2: did not reach the log entry"},
-		{[]hashed{silent, silent, at(7, "a")}, "[[n3]]", command.Undecided, "Only n3 can be compared"},
-		{[]hashed{silent, silent}, "[]", command.Undecided, "No member can be compared"},
-		{[]hashed{at(7, "a"), at(8, "b")}, "[]", command.Undecided, "never at the same log entry"},
+		{[]hashed{at(7, "a"), at(7, "b"), at(7, "a")}, "[[n1 n3] [n2]]", print.Violated, "after log entry 7"},
+		{[]hashed{at(7, "a"), at(7, "b"), silent}, "[[n1] [n2]]", print.Violated, "after log entry 7"},
+		{[]hashed{at(7, "a"), late, at(7, "a")}, "[[n1 n3]]", print.Undecided, "n2: did not reach the log entry"},
+		{[]hashed{silent, silent, at(7, "a")}, "[[n3]]", print.Undecided, "Only n3 can be compared"},
+		{[]hashed{silent, silent}, "[]", print.Undecided, "No member can be compared"},
+		{[]hashed{at(7, "a"), at(8, "b")}, "[]", print.Undecided, "never at the same log entry"},
 	} {
 		for i := range c.answers {
 			c.answers[i].Member = fmt.Sprint("n", i+1)
@@ -42,7 +42,7 @@ func TestJudgeHashes(t *testing.T) {
 		for _, g := range groups {
 			names = append(names, g.Members)
 		}
-		verdict := &command.VerdictError{Kind: none}
+		verdict := &print.VerdictError{Kind: none}
 		errors.As(err, &verdict)
 		if fmt.Sprint(names) != c.groups || verdict.Kind != c.kind || !strings.Contains(verdict.Text, c.text) {
 			t.Errorf("%v: %v, %v", c, names, err)

@@ -64,14 +64,14 @@ func etcdHealth(ctx context.Context, env *command.Env) (any, error) {
 	}
 	v, err := look(ctx, env)
 	if err != nil {
-		return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
+		return nil, &print.VerdictError{Text: print.Describe(err).Error, Kind: print.Unavailable}
 	}
 	findings := v.judgeEtcd(took, failed)
 	switch {
 	case failed != nil:
-		err = &command.VerdictError{Text: "The cluster does not accept writes.", Kind: command.Unavailable}
+		err = &print.VerdictError{Text: "The cluster does not accept writes.", Kind: print.Unavailable}
 	case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
-		err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
+		err = &print.VerdictError{Text: "The cluster is not healthy.", Kind: print.Unmet}
 	}
 	return resultsOf(findings, nil), err
 }

@@ -73,12 +73,12 @@ var health = &command.Command{
 		switch {
 		case errors.Is(failed, client.ErrClusterMismatch):
 			// The node is wrong, and its old cluster may well accept writes.
-			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
+			err = &print.VerdictError{Text: "The cluster is not healthy.", Kind: print.Unmet}
 		case failed != nil &&
 			!(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority() && !v.blocked()):
-			err = &command.VerdictError{Text: v.verdictOnWrites(), Kind: command.Unavailable}
+			err = &print.VerdictError{Text: v.verdictOnWrites(), Kind: print.Unavailable}
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
-			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
+			err = &print.VerdictError{Text: "The cluster is not healthy.", Kind: print.Unmet}
 		}
 		return resultsOf(findings, v.facts(took, failed)), err
 	},

@@ -21,7 +21,7 @@ func noAnswer(env *command.Env, err error) error {
 	if env.Playground != nil {
 		text += adviseOnSilence(env.Playground)
 	}
-	return &command.VerdictError{Text: text, Kind: command.Unavailable}
+	return &print.VerdictError{Text: text, Kind: print.Unavailable}
 }
 
 // noList is the verdict of `health` if a node answers, but does not list the members.
@@ -39,5 +39,5 @@ func noList(ctx context.Context, env *command.Env, err error) error {
 	if advice != "" {
 		text += ". " + advice
 	}
-	return &command.VerdictError{Text: text, Kind: command.Unavailable}
+	return &print.VerdictError{Text: text, Kind: print.Unavailable}
 }

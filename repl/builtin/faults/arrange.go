@@ -42,6 +42,7 @@ var arrange = &command.Command{
 	Example:      "arrange n1=1,1,4,4 n2=1,1,4 n3=1,1,2",
 	MoreExamples: []string{`arrange -paper -y "n1=1 2" "n2=1 2" "n3=1 3"`},
 	Words:        func(context.Context, *command.Env, string) []string { return []string{} },
+	CheckRest:    lab.CheckCutLogs,
 	New: func(f *flag.FlagSet) command.Run {
 		paper := f.Bool("paper", false, "elect by the rules of the Raft paper, without pre-votes")
 		yes := f.Bool("y", false, "do not ask before keys are deleted")

@@ -8,6 +8,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/script"
 	"kv/repl/syntax"
 )
@@ -108,7 +109,7 @@ func parseBlock(text string, value func(name string) (string, error)) (*block, e
 			err = b.add(line, st.Text)
 		}
 		if err != nil {
-			usage := &command.UsageError{Text: err.Error()}
+			usage := &print.UsageError{Text: err.Error()}
 			errors.As(err, &usage)
 			usage.Text += fmt.Sprintf(", in line %d: %s", st.Line, brief(st.Text, 40))
 			return nil, usage

@@ -118,7 +118,7 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 			if different == 0 {
 				env.Progress("")
 			} else if different == limit {
-				yield(divergence{}, &command.VerdictError{Text: fmt.Sprintf("More than %s. `-limit 0` shows all.", differ(limit))})
+				yield(divergence{}, &print.VerdictError{Text: fmt.Sprintf("More than %s. `-limit 0` shows all.", differ(limit))})
 				return
 			}
 			different++
@@ -135,7 +135,7 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 			yield(divergence{}, notFound(ctx, env, c.from, c.prefix))
 		case different > 0:
 			text := fmt.Sprintf("%s: %d added, %d changed, %d deleted.", differ(different), kinds[keyAdded], kinds[keyChanged], kinds[keyDeleted])
-			yield(divergence{}, &command.VerdictError{Text: text})
+			yield(divergence{}, &print.VerdictError{Text: text})
 		case env.Screen:
 			env.Note("No differences in %s at revision %d.", words.Count(compared, "key"), c.now)
 		}

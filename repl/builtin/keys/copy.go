@@ -195,7 +195,7 @@ func (k plannedKey) AppendLine(line []byte, word print.AppendWord) []byte {
 func (t *transferring) preview(r review) any {
 	var verdict error
 	if overwritten := r.plan.Put - r.plan.Added; overwritten > 0 && !t.force {
-		verdict = &command.VerdictError{Text: "To overwrite " + words.Count(overwritten, "key") + ", add -force."}
+		verdict = &print.VerdictError{Text: "To overwrite " + words.Count(overwritten, "key") + ", add -force."}
 	}
 	return previewOf(r, t.plannedKey, verdict)
 }

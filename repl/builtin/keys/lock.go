@@ -201,7 +201,7 @@ func (h *holder) run(ctx context.Context, env *command.Env, p *program, ttl time
 	if err := cmp.Or(h.release(), err); err != nil || code == 0 {
 		return err
 	}
-	return &command.ScriptError{ExitCode: code, Text: exitText(env, code)}
+	return &print.ScriptError{ExitCode: code, Text: exitText(env, code)}
 }
 
 // exitText tells a person at the prompt how a program has failed. Elsewhere the exit code does.

@@ -11,6 +11,7 @@ import (
 	"kv/client/concurrency"
 	"kv/internal/wait"
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -59,7 +60,7 @@ func (w waiter) lock(ctx context.Context, limit time.Duration) error {
 
 func (w waiter) giveUp(ctx context.Context, within string) error {
 	text := "did not get the lock " + syntax.Quote(w.name) + within + w.heldAs(ctx)
-	return &command.ScriptError{ExitCode: exitLocked, Text: text}
+	return &print.ScriptError{ExitCode: exitLocked, Text: text}
 }
 
 func (w waiter) waitingText(ctx context.Context) string {

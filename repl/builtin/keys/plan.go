@@ -262,7 +262,7 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 	if result.Unknown > 0 {
 		done += fmt.Sprintf(", %d unknown", result.Unknown)
 	}
-	return &command.PartialError{Err: err, Done: done + ". " + advice}
+	return &print.PartialError{Err: err, Done: done + ". " + advice}
 }
 
 // leftOut returns the error that names the keys which a run has left out, and the advice for them.

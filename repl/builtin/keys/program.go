@@ -108,7 +108,7 @@ func (p *program) run(ctx context.Context, env *command.Env, how command.Program
 		code = exitNotFound
 	}
 	text := fmt.Sprintf("cannot run %s: %v", syntax.Quote(p.args[0]), failed.Err)
-	return 0, &command.ScriptError{ExitCode: code, Text: text}
+	return 0, &print.ScriptError{ExitCode: code, Text: text}
 }
 
 // runForEach runs the program for one change after the other, until it fails or ctx ends. It asks for a change only
@@ -125,7 +125,7 @@ func (p *program) runForEach(ctx context.Context, env *command.Env, events print
 			continue
 		}
 		code, err := p.runFor(ctx, env, e)
-		if failed := new(command.ScriptError); errors.As(err, &failed) {
+		if failed := new(print.ScriptError); errors.As(err, &failed) {
 			failed.Text += fmt.Sprintf("; to continue with this change, add -from-rev %d", e.Revision)
 			return failed
 		}
@@ -133,7 +133,7 @@ func (p *program) runForEach(ctx context.Context, env *command.Env, events print
 			return fmt.Errorf("%v; to continue with this change, add -from-rev %d", err, e.Revision)
 		}
 		if code != 0 {
-			return &command.ScriptError{ExitCode: code, Text: fmt.Sprintf(
+			return &print.ScriptError{ExitCode: code, Text: fmt.Sprintf(
 				"the program ended with exit code %d for the %s of %s; to continue with that change, add -from-rev %d",
 				code, e.Type.Word, brief(syntax.Quote(string(e.Key)), longValue), e.Revision)}
 		}

@@ -9,7 +9,6 @@ import (
 
 	"kv/client/backup"
 	"kv/internal/words"
-	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
 )
@@ -113,9 +112,9 @@ func previewOf[T interface{ divergences() []divergence }](
 func (r review) verdict() error {
 	switch p := r.plan; {
 	case p.Missing+p.Overwritten > 0:
-		return &command.VerdictError{Text: describeLeftOut(p)}
+		return &print.VerdictError{Text: describeLeftOut(p)}
 	case r.exitCode && p.Changes() > 0:
-		return &command.VerdictError{Text: words.Count(p.Changes(), "key") + " would change."}
+		return &print.VerdictError{Text: words.Count(p.Changes(), "key") + " would change."}
 	}
 	return nil
 }

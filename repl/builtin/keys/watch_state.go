@@ -77,5 +77,5 @@ func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.S
 		return err
 	}
 	text := fmt.Sprintf("the program ended with exit code %d for the keys of revision %d", code, s.Revision())
-	return &command.ScriptError{ExitCode: code, Text: text}
+	return &print.ScriptError{ExitCode: code, Text: text}
 }

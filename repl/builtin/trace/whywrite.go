@@ -35,7 +35,7 @@ type failedWrite struct {
 // whyWrite explains why a write failed.
 func whyWrite(r record, w *command.FailedWrite) explanation {
 	x := explanationOf("write", r)
-	failure := print.Describe(&command.WriteError{Err: w.Err})
+	failure := print.Describe(&print.WriteError{Err: w.Err})
 	x.failedWrite = &failedWrite{w.Line, w.Began, print.Duration(w.Ended.Sub(w.Began)), failure.Error, failure.Outcome}
 	reason := print.Describe(w.Err).Error
 	isFailure := func(e *kverr.Error) bool { return errors.Is(w.Err, e) }

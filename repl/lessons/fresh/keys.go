@@ -12,7 +12,6 @@ import (
 	"kv/client"
 	"kv/internal/words"
 	"kv/repl/command"
-	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -45,7 +44,7 @@ func (k *Owners) Note(w Write, byLesson bool) {
 	}
 	key, happened := w.Keys.From, w.Succeeded && w.lasts
 	switch {
-	case w.deletes && happened && w.Keys != lessonfile.Only(key):
+	case w.deletes && happened && w.Keys != only(key):
 		maps.DeleteFunc(k.users, func(key string, _ [sha256.Size]byte) bool { return w.Keys.Contains(key) })
 	case happened && (byLesson || w.deletes):
 		delete(k.users, key)
@@ -60,7 +59,7 @@ func (k *Owners) Note(w Write, byLesson bool) {
 // Adopt counts a key as a lesson's while it has a value, even if the user has written that value.
 func (k *Owners) Adopt(key, value string) {
 	hash := sha256.Sum256([]byte(value))
-	k.Note(Write{Keys: lessonfile.Only(key), value: hash}, true)
+	k.Note(Write{Keys: only(key), value: hash}, true)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.users[key] == hash {

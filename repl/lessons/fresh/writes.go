@@ -9,7 +9,6 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/lessons/lessonfile"
 	"kv/repl/session"
 )
 
@@ -27,6 +26,8 @@ type Write struct {
 	Succeeded bool
 }
 
+func only(key string) client.Range { return client.Range{From: key, To: key + "\x00"} }
+
 // writesIn returns the writes of a request, in a transaction those of both branches.
 func writesIn(call *kvv1.Call) []Write {
 	var all []Write
@@ -35,13 +36,13 @@ func writesIn(call *kvv1.Call) []Write {
 		switch {
 		case put != nil:
 			lasts := certain && put.GetLease() == 0 && put.GetTtlMs() == 0
-			keys := lessonfile.Only(string(put.GetKey()))
+			keys := only(string(put.GetKey()))
 			all = append(all, Write{Keys: keys, value: sha256.Sum256(put.GetValue()), lasts: lasts})
 		case del.GetRange() != nil:
 			keys := client.Range{From: string(del.GetRange().GetFrom()), To: string(del.GetRange().GetTo())}
 			all = append(all, Write{Keys: keys, deletes: true, lasts: certain})
 		case del != nil:
-			all = append(all, Write{Keys: lessonfile.Only(string(del.GetKey())), deletes: true, lasts: certain})
+			all = append(all, Write{Keys: only(string(del.GetKey())), deletes: true, lasts: certain})
 		}
 	}
 	add(call.GetPut(), call.GetDelete())

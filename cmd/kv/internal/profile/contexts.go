@@ -13,7 +13,6 @@ import (
 
 	"kv/internal/safefile"
 	"kv/internal/words"
-	"kv/repl/command"
 	"kv/repl/print"
 )
 
@@ -72,11 +71,12 @@ func ReadContexts() (*Contexts, error) {
 	return c, nil
 }
 
-// Find returns the context with a name, or an error of command.NotFound.
+// Find returns the context with a name, or a print.VerdictError.
 func (c *Contexts) Find(name string) (Context, error) {
 	saved, ok := c.All[name]
 	if !ok {
-		return saved, command.NotFound("there is no context %q; `kv context list` lists them", name)
+		text := fmt.Sprintf("there is no context %q; `kv context list` lists them", name)
+		return saved, &print.VerdictError{Text: text, Kind: print.Absent}
 	}
 	return saved, nil
 }
@@ -115,10 +115,11 @@ func (c *Contexts) choose(name string) error {
 
 var contextName = words.Regexp(`^[A-Za-z0-9][-\w.]{0,63}$`)
 
-// CheckName returns an error of command.Misuse unless a context may have the name.
+// CheckName returns a print.UsageError unless a context may have the name.
 func CheckName(name string) error {
 	if !contextName.MatchString(name) {
-		return command.Misuse("%q is not a name: use at most 64 letters, digits, dots, dashes and underscores", name)
+		text := fmt.Sprintf("%q is not a name: use at most 64 letters, digits, dots, dashes and underscores", name)
+		return &print.UsageError{Text: text}
 	}
 	return nil
 }

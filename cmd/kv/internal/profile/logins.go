@@ -13,7 +13,6 @@ import (
 
 	"kv/internal/pki"
 	"kv/internal/safefile"
-	"kv/repl/command"
 )
 
 // Login is a credentials file in the configuration directory.
@@ -28,7 +27,7 @@ type Login struct {
 }
 
 // String returns the user and the first address.
-func (l Login) String() string { return l.Identity().Name + " at " + command.First(l.Addresses) }
+func (l Login) String() string { return l.Identity().Name + " at " + first(l.Addresses) }
 
 // loginBytes is more than the file of a login takes, also with the addresses of many members.
 const loginBytes = 4 << 10
@@ -61,7 +60,7 @@ func MakeLoginDir() (string, error) {
 func SaveLogin(dir string, c *pki.Credentials, at time.Time) (Login, error) {
 	ca, user := c.CAs[0], c.Identity().Name
 	file := filepath.Join(dir, fmt.Sprintf("%.64s-%.16s-%s-%.4x.pem", url.PathEscape(ca.Subject.CommonName),
-		pki.Fingerprint(ca.PublicKey), user, sha256.Sum256([]byte(command.First(c.Addresses)))))
+		pki.Fingerprint(ca.PublicKey), user, sha256.Sum256([]byte(first(c.Addresses)))))
 	isNew := func(address string) bool { return slices.Contains(c.Addresses, address) }
 	for _, old := range Logins() {
 		if old.CAs[0].Equal(ca) && old.Identity().Name == user && slices.ContainsFunc(old.Addresses, isNew) {
@@ -91,7 +90,7 @@ func Logins() (all []Login) {
 		file := filepath.Join(dir, e.Name())
 		c, err := pki.ReadCredentials(file)
 		if info, statErr := e.Info(); err == nil && statErr == nil && filepath.Ext(file) == ".pem" {
-			all = append(all, Login{c, file, info.ModTime(), c.Identity().Name + "@" + command.First(c.Addresses)})
+			all = append(all, Login{c, file, info.ModTime(), c.Identity().Name + "@" + first(c.Addresses)})
 		}
 	}
 	slices.SortFunc(all, func(a, b Login) int { return b.At.Compare(a.At) })
@@ -119,3 +118,11 @@ func FindLogin(name string) (Login, bool) {
 
 // UseLogin makes a login the latest, and so the choice of commands that name no cluster.
 func UseLogin(l Login) error { return os.Chtimes(l.File, time.Time{}, time.Now()) }
+
+// first returns the first address, "" for none.
+func first(addresses []string) string {
+	if len(addresses) == 0 {
+		return ""
+	}
+	return addresses[0]
+}

@@ -13,6 +13,7 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/internal/pki"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // world is all that choose can see. Each host is a cluster of its own, whatever the port.
@@ -98,7 +99,7 @@ func outcome(t *testing.T, words ...string) string {
 	if err == nil {
 		c, err = choose(w.sources)
 	}
-	if errors.As(err, new(*command.UsageError)) {
+	if errors.As(err, new(*print.UsageError)) {
 		return "refused"
 	}
 	must(t, err)

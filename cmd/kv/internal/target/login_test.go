@@ -14,7 +14,7 @@ import (
 	"kv/internal/dial"
 	"kv/internal/pki"
 	"kv/node/nodetest/testsched"
-	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // program is what has a port.
@@ -79,7 +79,7 @@ func (p ports) choose(t *testing.T) (addresses []string, credentials string, too
 		}
 		began := time.Now()
 		c, err := Target{network: p}.Choose(0)
-		if !errors.As(err, new(*command.UsageError)) {
+		if !errors.As(err, new(*print.UsageError)) {
 			must(t, err)
 		}
 		addresses, credentials, took = c.Addresses, c.Credentials, time.Since(began)

@@ -21,7 +21,6 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/internal/dial"
 	"kv/internal/pki"
-	"kv/repl/command"
 	"kv/repl/print"
 )
 
@@ -226,7 +225,7 @@ func TestMisuse(t *testing.T) {
 		"-addr 127.0.0.1:1 -user root:sec": "unencrypted",
 	} {
 		_, err := servers{}.resolve(t, flags)
-		if _, misuse := errors.AsType[*command.UsageError](err); !misuse || !strings.Contains(err.Error(), want) {
+		if _, misuse := errors.AsType[*print.UsageError](err); !misuse || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", flags, err, want)
 		}
 	}

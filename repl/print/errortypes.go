@@ -1,16 +1,22 @@
-package command
+package print
 
 import (
 	"cmp"
 	"fmt"
 )
 
+// This file has the errors that commands return. Describe puts them into words.
+
 // UsageError reports arguments or flags that a command cannot take.
 type UsageError struct {
-	Command *Command // nil until the session adds it
-	Text    string
-
-	unknownFlag string // its name, if that is the mistake
+	// Command is the *command.Command that was misused; nil until the session adds it.
+	Command interface {
+		FullName() string
+		Usage() string
+	}
+	Text string
+	// UnknownFlag is the name of a flag that the command does not have, if that is the mistake.
+	UnknownFlag string
 }
 
 // Error implements error.
@@ -18,11 +24,8 @@ func (e *UsageError) Error() string {
 	if e.Command == nil {
 		return e.Text
 	}
-	return e.Command.Name + ": " + e.Text
+	return e.Command.FullName() + ": " + e.Text
 }
-
-// Misuse returns a UsageError about the arguments of the running command.
-func Misuse(format string, args ...any) error { return &UsageError{Text: fmt.Sprintf(format, args...)} }
 
 // UnknownCommandError reports a line whose first word is no command.
 type UnknownCommandError struct {
@@ -53,11 +56,6 @@ const (
 	Undecided                  // the check could not finish
 	Unavailable                // the cluster does not accept writes
 )
-
-// NotFound returns a VerdictError about something that does not exist.
-func NotFound(format string, args ...any) error {
-	return &VerdictError{fmt.Sprintf(format, args...), Absent}
-}
 
 // Error implements error.
 func (e *VerdictError) Error() string { return e.Text }

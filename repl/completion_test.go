@@ -155,7 +155,7 @@ func (lessonWord) Expand(word string) string { return map[string]string{"zz": "e
 func TestUnknownCommand(t *testing.T) {
 	t.Parallel()
 	s := New(Config{Out: io.Discard, Err: io.Discard})
-	command.Of[lessonWord](s.Env.State)
+	s.Env.State.Course.Get[lessonWord]()
 	check := func(cases ...string) {
 		t.Helper()
 		for _, want := range cases {

@@ -15,13 +15,11 @@ import (
 
 	"kv/client"
 	"kv/repl/advice"
-	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/line"
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
@@ -65,13 +63,13 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
 		return err
 	}
-	watches := showWatches(session.WatchesIn(s.Env), editor.Above, p.refresh)
+	watches := showWatches(&s.Env.State.Watches, editor.Above, p.refresh)
 	defer watches.close()
 	endWatches := context.CancelFunc(watches.end)
 	running.Store(&endWatches) // a dumb terminal sends a signal at the prompt, too
 	defer handleInterrupts(&running)()
 	if historyFile != "" && !s.Env.IsGuest() {
-		command.Of[session.LessonsDone](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
+		s.Env.State.LessonsDone.KeepIn(s.Env.Host, historyFile+".lessons")
 	}
 	if s.Env.Playground != nil {
 		if link, err := page.Open(s.Env); err == nil {

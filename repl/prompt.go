@@ -10,7 +10,7 @@ import (
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/session"
+	"kv/repl/state"
 )
 
 const (
@@ -142,14 +142,14 @@ func (p *prompt) update(ctx context.Context) (condition.Condition, error) {
 	case err != nil && p.rejoin(ctx):
 		return p.update(ctx)
 	}
-	watches := session.WatchesIn(&env)
+	watches := &env.State.Watches
 	if c.ClusterID != "" && p.reached.ClusterID != "" && c.ClusterID != p.reached.ClusterID {
-		watches.End(session.WatchReplaced)
+		watches.End(state.WatchReplaced)
 	}
 	if c.ClusterID != "" { // a node that is starting does not know it yet
 		p.reached = c
 	}
-	session.RevisionsOf(&env).Note(c.Via)
+	env.State.Revisions.Note(c.Via)
 
 	running := slices.Concat(env.State.Status(), watches.Names())
 	text := lieWarning(env.Playground) + promptText(c, p.cluster.Name, running, p.display.width())

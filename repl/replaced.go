@@ -9,7 +9,7 @@ import (
 	"kv/node/playground"
 	"kv/repl/condition"
 	"kv/repl/lessons/fresh"
-	"kv/repl/session"
+	"kv/repl/state"
 )
 
 // isReset reports whether a playground's Reset has replaced one cluster by another. It keeps the first half of the ID.
@@ -39,7 +39,7 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 	if err != nil || !isReset(p.reached, next) {
 		return false
 	}
-	session.WatchesIn(env).End(session.WatchReplaced)
+	env.State.Watches.End(state.WatchReplaced)
 	_, _ = p.session.Ask(ctx, "load stop") // fails if none is running
 	p.cluster.Client.Reconnect()
 	fresh.Forget(env)

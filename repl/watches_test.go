@@ -12,7 +12,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/session"
+	"kv/repl/state"
 )
 
 const floodChanges = 5000
@@ -22,7 +22,7 @@ const floodChanges = 5000
 func flood(t *testing.T) (feed *watchFeed, shown *screen, written *atomic.Int64) {
 	env := &command.Env{State: new(command.State)}
 	shown, written = new(screen), new(atomic.Int64)
-	feed = showWatches(session.WatchesIn(env), func(text string) { fmt.Fprint(shown, text) }, func() {})
+	feed = showWatches(&env.State.Watches, func(text string) { fmt.Fprint(shown, text) }, func() {})
 	t.Cleanup(feed.close)
 	changes := print.Live[string](func(yield func(string, error) bool) {
 		for written.Load() < floodChanges && yield("put", nil) {
@@ -33,8 +33,8 @@ func flood(t *testing.T) (feed *watchFeed, shown *screen, written *atomic.Int64)
 		}
 	})
 	resume := feed.pause()
-	answer := session.BackgroundAnswer{Name: "watch", Changes: changes, Stop: func() {}}
-	err := session.WatchesIn(env).Start(env, answer, print.Printer{Format: print.Plain})
+	answer := state.BackgroundAnswer{Name: "watch", Changes: changes, Stop: func() {}}
+	err := env.State.Watches.Start(answer, print.Printer{Format: print.Plain})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -58,10 +58,11 @@ func (s streams) nameFirst(args []string) (ordered []string, named bool) {
 	if len(args) == 0 || plain[0] == "version" {
 		return plain, false
 	}
-	session := s.session("help")
+	session, _ := s.newSession("help")
 	defer session.Close()
 	ordered = command.NameFirst(session.Table(), args, args, commonFlags)
-	if name := strings.ToLower(ordered[0]); slices.ContainsFunc(s.programs().Commands, func(c *command.Command) bool { return c.Name == name }) {
+	name := strings.ToLower(ordered[0])
+	if slices.ContainsFunc(s.programs(nil).Commands, func(c *command.Command) bool { return c.Name == name }) {
 		ordered[0] = name
 	}
 	if _, _, err := session.Table().Find(ordered); err != nil {

@@ -18,7 +18,6 @@ import (
 	"kv/internal/pki"
 	"kv/node"
 	"kv/node/nodetest/testsched"
-	"kv/repl/command"
 )
 
 func readCredentials(t *testing.T, file string) *pki.Credentials {
@@ -75,16 +74,15 @@ func TestDistantCommandUpdatesItsCredentials(t *testing.T) {
 			time.Sleep(age)
 
 			s, args := streams{strings.NewReader(""), t.Output(), t.Output()}, []string{"put", "k", "v"}
-			session := s.session(args[0])
+			session, shared := s.newSession(args[0])
 			defer session.Close()
 			cluster, err := target.Target{Addr: bob.Addresses[0], Credentials: file}.Resolve(0, s.err)
 			must(t, err)
 			dialed, err := cluster.Dial(distantNetwork(t, 300*time.Millisecond))
 			must(t, err)
 			defer dialed.Close()
-			shared := command.Of[connection](session.Env.State)
 			shared.cluster, shared.client = cluster, dialed
-			code := s.runSingle(t.Context(), session, commandOf(session, args), args)
+			code := s.runSingle(t.Context(), session, shared, commandOf(session, args), args)
 
 			saved := readCredentials(t, file)
 			isRenewed := saved.Leaf().NotAfter.After(bob.Leaf().NotAfter)

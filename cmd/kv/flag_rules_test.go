@@ -28,7 +28,7 @@ func TestNoFlagIsIgnored(t *testing.T) {
 		"playground -c", "repl -c", "user add -read", "user add -write", "user set -read", "user set -write",
 	}
 	groups, common := documented()
-	session := streams{out: io.Discard, err: io.Discard}.session("help")
+	session, _ := streams{out: io.Discard, err: io.Discard}.newSession("help")
 	defer session.Close()
 	commands := []*command.Command{common}
 	for _, g := range session.Table() { // with the hidden commands

@@ -477,7 +477,7 @@ func TestAdvisedLineIsNotBroken(t *testing.T) {
 	} {
 		var said strings.Builder
 		s := streams{strings.NewReader(""), io.Discard, &said}
-		session := s.session("help")
+		session, _ := s.newSession("help")
 		session.Single, session.Err.Size = true, func() (int, int) { return 60, 24 }
 		session.Run(t.Context(), strings.Replace(typed, "FLAGS", flags, 1))
 		session.Close()

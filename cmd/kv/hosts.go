@@ -67,7 +67,7 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 		isSet := c != nil && c.Name == "set"
 		hint := table.FindHint(kvLine(start)+" ", rest)
 		hasNoOtherMeaning := isSet || (c == nil && i > 0) // the first word may be a host, such as server
-		program, _, _ := command.Table{streams{}.programs()}.Find(rest)
+		program, _, _ := command.Table{streams{}.programs(nil)}.Find(rest)
 		switch {
 		case isScript(word):
 			return word, "to run it as a script, write `" + kvLine(shell, flags, scriptFlag(rest)) + "`"

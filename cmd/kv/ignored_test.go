@@ -121,7 +121,7 @@ func TestHelpNamesAddr(t *testing.T) {
 	} {
 		for _, format := range []print.Format{print.Table, print.Plain} {
 			var out strings.Builder
-			session := streams{nil, &out, io.Discard}.session("help")
+			session, _ := streams{nil, &out, io.Discard}.newSession("help")
 			session.Single, session.Out.Format, session.Out.Terminal = true, format, format == print.Table
 			session.Run(t.Context(), line)
 			session.Close()

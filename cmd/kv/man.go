@@ -35,7 +35,7 @@ func examplesOf(c *command.Command) []string {
 
 // documented returns the commands that the reference and the man page describe, and one that stands for their common flags.
 func documented() (groups command.Table, common *command.Command) {
-	session := streams{out: io.Discard, err: io.Discard}.session("help")
+	session, _ := streams{out: io.Discard, err: io.Discard}.newSession("help")
 	defer session.Close()
 	for _, g := range session.Table() {
 		if g.Commands = (command.Table{g}).All(); len(g.Commands) > 0 {

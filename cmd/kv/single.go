@@ -18,7 +18,9 @@ import (
 )
 
 // runSingle runs a command of the shell that was given as the arguments of kv, and returns the exit code.
-func (s streams) runSingle(ctx context.Context, session *script.Session, c *command.Command, args []string) int {
+func (s streams) runSingle(
+	ctx context.Context, session *script.Session, shared *connection, c *command.Command, args []string,
+) int {
 	editor := &editor{streams: s}
 	ctx, stop := editor.interruptible(ctx)
 	defer stop()
@@ -26,7 +28,6 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	if c.Paged && s.out == os.Stdout { // with other streams, the command shares its process
 		tuning.UseOneProcessor()
 	}
-	shared := command.Of[connection](session.Env.State)
 	shared.ctx = ctx
 	person := &singlePerson{editor: editor, ctx: ctx, command: c, connection: shared, wasTyped: s.typed()}
 	if !c.RunsScript {

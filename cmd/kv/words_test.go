@@ -16,7 +16,7 @@ func answerOf(t *testing.T, args ...string) (string, int) {
 // TestProgramsAtThePrompt: the shell explains each program of kv, and says where to run it.
 func TestProgramsAtThePrompt(t *testing.T) {
 	t.Parallel()
-	for _, c := range (streams{}).programs().Commands {
+	for _, c := range (streams{}).programs(nil).Commands {
 		if c.Name == "context" { // the shell has it, too
 			continue
 		}

@@ -33,9 +33,10 @@ func main() {
 	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr}).Env
 
 	done := strings.Fields(worker.Get("lessonsDone").String())
-	lessons.KeepDone(env.State, done, func(name string) { worker.Call("markDone", name) })
+	env.State.LessonsDone.KeepWith(done, func(name string) { worker.Call("markDone", name) })
 	if lesson := worker.Get("lesson"); lesson.Truthy() {
-		lessons.Give(env.State, lesson.Get("file").String(), lesson.Get("text").String())
+		env.State.LinkedLesson.Name = lesson.Get("file").String()
+		env.State.LinkedLesson.Text = lesson.Get("text").String()
 	}
 	lessons.GiveStep(env.State, worker.Get("step").Int())
 	serve(ctx, page.Handler(env), &lessonSteps{state: env.State})

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"kv/client"
@@ -124,93 +121,8 @@ func (e *Env) IsGuest() bool { return e.Host == nil }
 // AtPrompt reports whether a person types the commands at the prompt of the shell, and not on the page.
 func (e *Env) AtPrompt() bool { return e.Interactive() && !e.IsGuest() }
 
-// State keeps what commands remember between two lines: one value of each type. It is safe for concurrent use; the
-// values must be, too.
-type State struct {
-	// FailedWrite is the last write of the session that failed, for `why`.
-	FailedWrite atomic.Pointer[FailedWrite]
-
-	mu     sync.Mutex
-	values []any // guarded by mu; in order of creation
-}
-
-// A value of a State may implement any of these interfaces, and session.Observer. It should assert that it does.
-type (
-	// Closer is closed at the end of the session.
-	Closer interface{ Close() }
-	// Statuser has a Status that the prompt shows, "" for none.
-	Statuser interface{ Status() string }
-	// Expander lets a word stand for a command; see State.Expand.
-	Expander interface{ Expand(word string) string }
-)
-
-// Of returns the session's value of a type, which is its zero value at the first call.
-func Of[T any](s *State) *T {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, v := range s.values {
-		if v, ok := v.(*T); ok {
-			return v
-		}
-	}
-	v := new(T)
-	s.values = append(s.values, v)
-	return v
-}
-
-// All returns the session's values that implement an interface, in order of their creation.
-func All[T any](s *State) (all []T) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, v := range s.values {
-		if v, ok := v.(T); ok {
-			all = append(all, v)
-		}
-	}
-	return all
-}
-
-// Status returns what the values show in the prompt, in order of their creation.
-func (s *State) Status() []string {
-	var all []string
-	for _, v := range All[Statuser](s) {
-		if text := v.Status(); text != "" {
-			all = append(all, text)
-		}
-	}
-	return all
-}
-
 // ErrDeclined is the error of a step that the person did not confirm.
 var ErrDeclined = errors.New("the command was not confirmed")
-
-// Expand returns the command that a word stands for at the moment, "" for none. The session asks for a word that is
-// typed alone and is not the name of a command.
-func (s *State) Expand(word string) string {
-	for _, v := range All[Expander](s) {
-		if text := v.Expand(word); text != "" {
-			return text
-		}
-	}
-	return ""
-}
-
-// Close ends what the commands left running, the newest first. Later commands begin with new values in their place.
-func (s *State) Close() {
-	for _, running := range slices.Backward(All[Closer](s)) {
-		running.Close()
-		s.mu.Lock()
-		s.values = slices.DeleteFunc(s.values, func(other any) bool { return other == running })
-		s.mu.Unlock()
-	}
-}
-
-// FailedWrite is a command that writes and failed.
-type FailedWrite struct {
-	Line         string // as it was typed
-	Err          error
-	Began, Ended time.Time
-}
 
 // GivenTimeout returns the timeout that the user has given to a client, which may be nil. It returns 0 for none.
 func GivenTimeout(c *client.Client) time.Duration {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"kv/repl/print"
 )
 
 func TestParse(t *testing.T) {

@@ -23,6 +23,8 @@ const (
 // Lookout collects the facts about the cluster of a session. It remembers the members, and so can name them when none
 // of them answers. Its methods are safe for concurrent use.
 type Lookout struct {
+	said said
+
 	mu       sync.Mutex // guards all below
 	members  client.Membership
 	last     *Condition // nil before the first look
@@ -31,7 +33,7 @@ type Lookout struct {
 }
 
 // In returns the Lookout of a session.
-func In(env *command.Env) *Lookout { return command.Of[Lookout](env.State) }
+func In(env *command.Env) *Lookout { return env.State.Lookout.Get[Lookout]() }
 
 // Forget drops all that a session has seen of its cluster, and has said about it.
 func Forget(env *command.Env) {

@@ -16,7 +16,7 @@ type said struct {
 
 // note changes what was said, if a person at the prompt has read it.
 func note(env *command.Env, change func(*said)) {
-	if s := command.Of[said](env.State); env.AtPrompt() {
+	if s := &In(env).said; env.AtPrompt() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		change(s)
@@ -37,7 +37,7 @@ func SaidMember(env *command.Env, name string) {
 // TakeSaid returns the last arguments of Said and SaidLeader and all those of SaidMember, and forgets them. They are
 // zero for none.
 func TakeSaid(env *command.Env) (c *Condition, leader string, members []string) {
-	s := command.Of[said](env.State)
+	s := &In(env).said
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, leader, members = s.condition, s.leader, s.members

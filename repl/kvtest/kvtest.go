@@ -9,6 +9,7 @@
 package kvtest
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"strings"
@@ -18,7 +19,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/session"
+	"kv/repl/state"
 )
 
 // timeout bounds the start, and the wait for a leader.
@@ -31,7 +32,7 @@ type Cluster struct {
 	Client *client.Client
 
 	t         testing.TB
-	loads     *session.LoadKeeper
+	loads     *state.LoadKeeper
 	variables *variables
 }
 
@@ -72,7 +73,7 @@ func StartWith(t testing.TB, cfg playground.Config) *Cluster {
 		t.Fatalf("connect to the playground: %v", err)
 	}
 	t.Cleanup(func() { c.Close() })
-	loads := new(session.LoadKeeper)
+	loads := new(state.LoadKeeper)
 	t.Cleanup(loads.Discard)
 	return &Cluster{Cluster: cluster, Client: c, t: t, loads: loads, variables: new(variables)}
 }
@@ -87,7 +88,7 @@ func (c *Cluster) Run(commands string) string {
 	var out, errs strings.Builder
 	shell := repl.New(repl.Config{Client: c.Client, Playground: c.Cluster, Out: &out, Err: &errs})
 	defer shell.Close()
-	c.loads.Attach(shell.Env)
+	shell.Env.State.LoadKeeper, shell.Env.History = c.loads, cmp.Or(c.loads.History(), shell.Env.History)
 	defer c.variables.lend(shell)()
 	shell.Env.Patient = true
 	// not t.Context, which ends before the clean-up

@@ -9,6 +9,7 @@ import (
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
+	"kv/repl/state"
 )
 
 // This file keeps the answers of the latest election in a cluster that `arrange` has started, and says why each
@@ -39,10 +40,10 @@ type BallotBox struct {
 	election election
 }
 
-var _ command.Closer = (*BallotBox)(nil)
+var _ state.Closer = (*BallotBox)(nil)
 
 // BallotsOf returns the box of a session.
-func BallotsOf(env *command.Env) *BallotBox { return command.Of[BallotBox](env.State) }
+func BallotsOf(env *command.Env) *BallotBox { return env.State.Ballots.Get[BallotBox]() }
 
 // Follow empties the box for the new cluster of a playground. It collects the ballots of an arranged one.
 func (b *BallotBox) Follow(cluster *playground.Cluster) {

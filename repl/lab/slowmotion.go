@@ -13,6 +13,7 @@ import (
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
 	"kv/repl/session"
+	"kv/repl/state"
 )
 
 // This file delivers the held messages of a playground at a pace that a person can follow. It does what
@@ -45,13 +46,13 @@ type Motion struct {
 }
 
 var (
-	_ command.Closer   = (*Motion)(nil)
+	_ state.Closer     = (*Motion)(nil)
 	_ command.Statuser = (*Motion)(nil)
 	_ session.Observer = (*Motion)(nil)
 )
 
 // MotionOf returns the slow motion of a session.
-func MotionOf(env *command.Env) *Motion { return command.Of[Motion](env.State) }
+func MotionOf(env *command.Env) *Motion { return env.State.Motion.Get[Motion]() }
 
 // Start begins slow motion on the links that are held, or changes its pace, which is the time between two messages.
 // With a pace of 0 only routine messages are delivered, and the person delivers the others.

@@ -13,6 +13,7 @@ import (
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
 	"kv/repl/session"
+	"kv/repl/state"
 	"kv/repl/waiting"
 )
 
@@ -23,6 +24,7 @@ type course struct {
 	reached *lesson // guarded by acting; the last lesson of the program that was begun, nil for none
 	// firstStep is the step, from 1, at which the next lesson begins; 0 for the first one. A link can name it.
 	firstStep int // guarded by acting
+	consent   keyConsent
 
 	interrupt atomic.Pointer[context.CancelFunc] // cancels the command that holds acting
 	// run is the lesson that is being taken. A finished one stays until the next one begins, or `learn stop`.
@@ -30,11 +32,13 @@ type course struct {
 }
 
 var (
-	_ command.Closer   = (*course)(nil)
+	_ state.Closer     = (*course)(nil)
 	_ command.Statuser = (*course)(nil)
 	_ session.Observer = (*course)(nil)
 	_ command.Expander = (*course)(nil)
 )
+
+func courseOf(s *command.State) *course { return s.Course.Get[course]() }
 
 // act takes c.acting for a command until it calls done. The context ends with the session, too.
 func (c *course) act(ctx context.Context) (_ context.Context, done func(), _ error) {
@@ -108,7 +112,7 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 // beginNext starts the lesson after the last one, or at first the first one that is not done.
 func (c *course) beginNext(ctx context.Context, env *command.Env) error {
 	if c.reached == nil {
-		return c.begin(ctx, env, firstOpen(command.Of[session.LessonsDone](env.State).Names()), 0)
+		return c.begin(ctx, env, firstOpen(env.State.LessonsDone.Names()), 0)
 	}
 	if c.reached.next() == nil {
 		return command.NotFound("the course ends with the %s; `learn` lists the lessons", c.reached.heading())

@@ -18,7 +18,6 @@ import (
 	"kv/repl/lessons/judge"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/waiting"
 )
 
@@ -111,7 +110,7 @@ func (r *run) recheck(e judge.Recheck) judge.Rechecked {
 
 func (r *run) wrapUp(e judge.WrapUp) (result judge.WrappedUp) {
 	if e.Earned && r.lesson.number > 0 {
-		if err := command.Of[session.LessonsDone](r.env.State).Add(r.lesson.Name); err != nil {
+		if err := r.env.State.LessonsDone.Add(r.lesson.Name); err != nil {
 			result.Problem = fmt.Sprintf("\nThe next shell will not know that this lesson is done: %v\n", err)
 		}
 	}

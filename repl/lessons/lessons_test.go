@@ -108,7 +108,7 @@ func (s *student) sees(st lessonfile.Step) bool {
 
 // lesson returns the lesson that is being taken, with the values of its variables.
 func (s *student) lesson() *lesson {
-	return command.Of[course](s.session.Env.State).run.Load().bound()
+	return courseOf(s.session.Env.State).run.Load().bound()
 }
 
 func (s *student) progress() *Progress { return ProgressOf(s.session.Env.State) }
@@ -336,7 +336,7 @@ func TestNext(t *testing.T) {
 				t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
 			}
 		}
-		command.Of[course](s.session.Env.State).reached = named(order[len(order)-1]) // it needs a temporary playground
+		courseOf(s.session.Env.State).reached = named(order[len(order)-1]) // it needs a temporary playground
 		for _, word := range []string{"next", "0", "38", "1.6"} {
 			s.types("expect learn " + word + " fails with not-found")
 		}

@@ -125,7 +125,7 @@ func situationOf(env *command.Env) judge.Situation {
 	if a, isArranged := p.Arranged(); isArranged {
 		s[judge.Property{Kind: "arrangement"}] = fmt.Sprint(a)
 	}
-	if command.Of[session.RunningLoad](env.State).Load() {
+	if env.State.LoadRuns.Load() {
 		s[judge.Property{Kind: "load"}] = "on"
 	}
 	return s

@@ -8,7 +8,6 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/lessons/lessonfile"
-	"kv/repl/session"
 )
 
 // Chapter is a part of the course.
@@ -40,7 +39,7 @@ type Item struct {
 
 // Outline returns the chapters of the course, and what the person of a session has done.
 func Outline(s *command.State) []Chapter {
-	done := command.Of[session.LessonsDone](s).Names()
+	done := s.LessonsDone.Names()
 	var outline []Chapter
 	for i, c := range chapters {
 		out := Chapter{Number: i + 1, Title: c.title, Question: c.question, Challenge: named(c.challenge).item(done)}

@@ -73,7 +73,7 @@ type Choice struct {
 
 // ProgressOf returns the progress of a session, nil if it takes no lesson.
 func ProgressOf(s *command.State) *Progress {
-	r := command.Of[course](s).run.Load()
+	r := courseOf(s).run.Load()
 	if r == nil {
 		return nil
 	}

@@ -176,7 +176,7 @@ func repairNodes(ctx context.Context, p *playground.Cluster) error {
 func deleteOldKeys(ctx context.Context, env *command.Env, l *lesson) error {
 	ofLessons, ofUser, err := findOldKeys(ctx, env, l)
 	if err == nil && len(ofUser) > 0 {
-		err = command.Of[keyConsent](env.State).ask(env, questionOn(ofUser...))
+		err = courseOf(env.State).consent.ask(env, questionOn(ofUser...))
 	}
 	if err != nil {
 		return err

@@ -48,7 +48,7 @@ func (r *run) replay(learner *call, e judge.Replay) judge.Replayed {
 // playUpTo gives a bound lesson a fresh or else a repaired cluster. Then it runs the preparation and the steps before
 // one, and prints nothing. It returns the lesson with the values of its variables.
 func playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, isFresh bool) (*lessonfile.Lesson, error) {
-	defer command.Of[session.Preparations](env.State).Begin()()
+	defer env.State.Preparations.Begin()()
 	if err := renew(ctx, env, l.Nodes, isFresh); err != nil {
 		return nil, err
 	}

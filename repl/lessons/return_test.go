@@ -122,7 +122,7 @@ func TestOtherWay(t *testing.T) {
 // TestNodeByNode: a command for several nodes may be typed for one after the other, and the button does the rest.
 func TestNodeByNode(t *testing.T) {
 	asPerson(t, func(s *student) {
-		command.Of[course](s.session.Env.State).firstStep = 8
+		courseOf(s.session.Env.State).firstStep = 8
 		s.types("learn lost-vote")
 		id := s.clusterID()
 		for _, c := range [][2]string{{"kill n2", "kill n1"}, {"kill n1", "start n1 n2"}, {"start n1", "start n2"}} {
@@ -240,7 +240,7 @@ type crashWatcher struct{ announced []bool }
 
 func (w *crashWatcher) Observe(ctx context.Context, c *session.Command) context.Context {
 	if c.Asked && c.Runs() && c.Parsed.Name == "kill" {
-		_, ongoing := command.Of[session.Preparations](c.Env.State).Count()
+		_, ongoing := c.Env.State.Preparations.Count()
 		w.announced = append(w.announced, ongoing)
 	}
 	return ctx
@@ -252,7 +252,7 @@ func TestReplayIsPreparation(t *testing.T) {
 		var w crashWatcher
 		s.types("learn 1.2; learn skip; learn skip")
 		s.session.Run(session.WithObserver(s.t.Context(), &w), "learn again")
-		_, ongoing := command.Of[session.Preparations](s.session.Env.State).Count()
+		_, ongoing := s.session.Env.State.Preparations.Count()
 		if ongoing || !slices.Equal(w.announced, []bool{true}) {
 			s.t.Errorf("announced: %v; still going on: %t", w.announced, ongoing)
 		}
@@ -333,7 +333,7 @@ func TestRawExpectation(t *testing.T) {
 func TestFirstStep(t *testing.T) {
 	asPerson(t, func(s *student) {
 		for _, c := range [][2]int{{5, 5}, {0, 1}, {10, 10}, {11, 1}} {
-			command.Of[course](s.session.Env.State).firstStep = c[0]
+			courseOf(s.session.Env.State).firstStep = c[0]
 			s.types("learn 1.1")
 			s.isAt(c[1])
 			if p := s.progress(); c[1] == 5 && (!p.Holds || p.Delivery != "deliver n1 n2" || p.DeliveryTo != "n2") {
@@ -456,7 +456,7 @@ func TestFulfils(t *testing.T) {
 // slowest of these times.
 func BenchmarkBack(b *testing.B) {
 	s := newPersonOn(b, nil)
-	c := command.Of[course](s.session.Env.State)
+	c := courseOf(s.session.Env.State)
 	var times []time.Duration
 	for b.Loop() {
 		for _, l := range all() {

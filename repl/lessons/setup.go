@@ -15,7 +15,6 @@ import (
 	"kv/repl/lessons/judge"
 	"kv/repl/lessons/lessonfile"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/waiting"
 )
 
@@ -142,7 +141,7 @@ func catchUp(ctx context.Context, env *command.Env) error {
 // consentToRepair asks before a bound lesson runs on the cluster as it is, if that removes nodes or overwrites keys of
 // the user. It returns command.ErrDeclined if the person keeps their keys.
 func consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers []string) error {
-	consent := command.Of[keyConsent](env.State)
+	consent := &courseOf(env.State).consent
 	consent.isGiven.Store(false)
 	if err := confirmRemoval(env, l.Nodes, leftovers); err != nil {
 		return err
@@ -161,8 +160,7 @@ func consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers
 	return nil
 }
 
-// keyConsent records whether the person has let the lesson that is being prepared overwrite their keys. It is a value
-// of a command.State.
+// keyConsent records whether the person has let the lesson that is being prepared overwrite their keys.
 type keyConsent struct{ isGiven atomic.Bool }
 
 // ask asks the person unless they have agreed already. It returns command.ErrDeclined for a no.
@@ -220,7 +218,7 @@ func (r *run) leaveHealthy() string {
 
 // renew makes the cluster one of so many healthy nodes, which n1 leads. If isFresh is set, it is a new and empty one.
 func renew(ctx context.Context, env *command.Env, size int, isFresh bool) error {
-	defer command.Of[session.Preparations](env.State).Begin()()
+	defer env.State.Preparations.Begin()()
 	if isFresh {
 		return reset(ctx, env, size)
 	}

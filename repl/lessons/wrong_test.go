@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/command"
 	"kv/repl/lessons/lessonfile"
 )
 
@@ -65,7 +64,7 @@ const mostForSkip = 28 * time.Second
 // playsWrongly tries each wrong move at the step with an index.
 func (w *wanderer) playsWrongly(l *lesson, at int) {
 	begin := func() {
-		command.Of[course](w.session.Env.State).firstStep = at + 1
+		courseOf(w.session.Env.State).firstStep = at + 1
 		w.presses("learn " + l.Name)
 	}
 	begin()

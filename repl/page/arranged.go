@@ -90,8 +90,7 @@ func (s *seen) noteGivenRevision(p *playground.Cluster) {
 }
 
 // lastLogs has the logs of an arranged cluster from before the last command that has taken a node down. A link or a
-// lesson may kill a node before any page has asked it, and its log is a part of the question. It is a value of a
-// command.State.
+// lesson may kill a node before any page has asked it, and its log is a part of the question.
 type lastLogs struct {
 	mu     sync.Mutex
 	byNode map[string]*kvv1.LogEntriesResponse // guarded by mu
@@ -135,7 +134,7 @@ func (c *collector) lastLog(name string, state playground.State) *kvv1.LogEntrie
 	if own != nil || state == playground.Running {
 		return own
 	}
-	kept := command.Of[lastLogs](c.env.State).of(name)
+	kept := serverOf(c.env).lastLogs.of(name)
 	if kept.GetHeader().GetClusterId() != c.clusterID {
 		return nil
 	}

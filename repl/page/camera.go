@@ -6,7 +6,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/lessons"
-	"kv/repl/session"
+	"kv/repl/state"
 )
 
 // camera chooses the frames of one browser. While a lesson replaces or prepares the cluster, nodes stop and start for
@@ -14,7 +14,7 @@ import (
 type camera struct {
 	ctx          context.Context
 	env          *command.Env
-	preparations *session.Preparations
+	preparations *state.Preparations
 
 	collector *collector // nil before the first frame
 	prepared  int64      // how many preparations had ended when the collector began
@@ -22,7 +22,7 @@ type camera struct {
 }
 
 func newCamera(ctx context.Context, env *command.Env) *camera {
-	return &camera{ctx: ctx, env: env, preparations: command.Of[session.Preparations](env.State)}
+	return &camera{ctx: ctx, env: env, preparations: &env.State.Preparations}
 }
 
 // frame returns what to show now. It reports false if a preparation is going on, and there is no earlier frame.

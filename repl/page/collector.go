@@ -19,7 +19,6 @@ import (
 	"kv/repl/builtin/trace"
 	"kv/repl/condition"
 	"kv/repl/lessons"
-	"kv/repl/session"
 )
 
 // collector puts the frames of one browser together. Goroutines ask the members, so that one that does not answer
@@ -247,7 +246,7 @@ func (c *collector) frame() frame {
 			f.Writes = c.writes.second
 		}
 	}
-	f.keyList, f.Load = c.keys, command.Of[session.RunningLoad](c.env.State).Load()
+	f.keyList, f.Load = c.keys, c.env.State.LoadRuns.Load()
 	if f.TimersWait {
 		c.heldAt = time.Now()
 	}

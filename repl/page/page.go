@@ -21,6 +21,7 @@ import (
 
 	"kv/repl/lessons"
 	"kv/repl/print"
+	"kv/repl/state"
 )
 
 // Commands are the commands of this package.
@@ -52,10 +53,14 @@ func (l answerLink) Text() string { return l.URL }
 
 // Open serves the page of a session until the session ends, and returns its link. Later calls return the same
 // link.
-func Open(env *command.Env) (link string, err error) { return command.Of[server](env.State).open(env) }
+func Open(env *command.Env) (link string, err error) { return serverOf(env).open(env) }
+
+func serverOf(env *command.Env) *server { return env.State.Page.Get[server]() }
 
 // server serves the page of a session, which keeps it in its State.
 type server struct {
+	lastLogs lastLogs
+
 	mu   sync.Mutex // guards all below
 	env  *command.Env
 	http *http.Server // nil until open
@@ -93,7 +98,7 @@ func (s *server) open(env *command.Env) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.http == nil {
-		open := command.Of[session.PagePort](env.State).Listen
+		open := env.State.ListenForPage
 		if open == nil {
 			open = listen
 		}
@@ -117,7 +122,7 @@ func (s *server) open(env *command.Env) (string, error) {
 }
 
 var (
-	_ command.Closer   = (*server)(nil)
+	_ state.Closer     = (*server)(nil)
 	_ session.Observer = (*server)(nil)
 )
 
@@ -142,7 +147,7 @@ func (s *server) Observe(ctx context.Context, c *session.Command) context.Contex
 		name = c.Parsed.Name
 	}
 	if slices.Contains(takesNodeDown, name) && c.Env.Playground != nil {
-		command.Of[lastLogs](c.Env.State).read(ctx, c.Env.Playground)
+		s.lastLogs.read(ctx, c.Env.Playground)
 	}
 	if c.Asked || name == "deliver" {
 		return ctx

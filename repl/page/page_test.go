@@ -24,11 +24,9 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/command"
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/session"
 	"kv/repl/shelltest/transcript"
 )
 
@@ -401,7 +399,7 @@ func TestPreparationIsNotShown(t *testing.T) {
 		}
 		switch {
 		case end == nil && all(f):
-			end = command.Of[session.Preparations](s.Env.State).Begin()
+			end = s.Env.State.Preparations.Begin()
 			if code, _ := s.Run(t.Context(), "kill n2 n3 -y"); code != print.ExitOK {
 				t.Fatalf("exit code %d", code)
 			}

@@ -52,7 +52,7 @@ type RequestLog struct {
 }
 
 // RequestsOf returns the log of a session.
-func RequestsOf(env *command.Env) *RequestLog { return command.Of[RequestLog](env.State) }
+func RequestsOf(env *command.Env) *RequestLog { return env.State.Requests.Get[RequestLog]() }
 
 // Last returns the last request. Its ID is 0 if there was none.
 func (l *RequestLog) Last() Request {

@@ -94,7 +94,7 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 // serve runs a line, and returns the last reply. A person's line waits while a lesson prepares the cluster. Otherwise
 // the line would disturb the lesson, or reach nodes that are being replaced.
 func (s *server) serve(ctx context.Context, guest command.Guest, line string) reply {
-	preparations := command.Of[session.Preparations](s.env.State)
+	preparations := &s.env.State.Preparations
 	if guest.Format == "" && preparations.Wait(ctx) != nil {
 		return reply{Output: "Canceled. " + command.Unchanged + "\n", Code: new(print.ExitFailed)}
 	}

@@ -7,6 +7,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
+	"kv/repl/state"
 	"kv/repl/waiting"
 )
 
@@ -16,7 +17,7 @@ func (s *Session) announce(
 	ctx context.Context, observed *session.Command, c *call, alone bool,
 ) (context.Context, *waiting.Line) {
 	env := observed.Env
-	ctx = session.AllowBackground(ctx, alone && s.canRunInBackground(c))
+	ctx = state.AllowBackground(ctx, alone && s.canRunInBackground(c))
 	remarks := *s.Err
 	remarks.Format = cmp.Or(c.format, remarks.Format)
 	c.out.progress = remarks.Progress()
@@ -54,5 +55,5 @@ func waitingStyle(env *command.Env, format print.Format) waiting.Style {
 // canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.
 func (s *Session) canRunInBackground(c *call) bool {
 	isTyped := s.Env.AtPrompt() && !s.prompted && s.script == nil
-	return isTyped && s.Out.Terminal && c.reader == "" && session.WatchesIn(s.Env).HasPrompt()
+	return isTyped && s.Out.Terminal && c.reader == "" && s.Env.State.Watches.HasPrompt()
 }

@@ -13,6 +13,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
+	"kv/repl/state"
 	"kv/repl/syntax"
 	"kv/repl/waiting"
 )
@@ -94,14 +95,14 @@ func (s *Session) printAnswer(ctx context.Context, env *command.Env, c *call) (e
 	if s.Env.Interactive() || p.Format != print.Table {
 		took = time.Since(c.out.began)
 	}
-	watch, isWatch := c.answer.(session.BackgroundAnswer)
+	watch, isWatch := c.answer.(state.BackgroundAnswer)
 	switch {
 	case c.out.reader != nil:
 		err = s.printToReader(ctx, c)
 	case c.isAsked:
 		err = c.keepAnswer()
 	case isWatch:
-		err = session.WatchesIn(env).Start(env, watch, p)
+		err = env.State.Watches.Start(watch, p)
 	case c.out.pager != nil && !print.IsEndless(c.answer):
 		p.Out = c.out.pager
 		err = c.out.pager.wait(p.Value(c.answer, took))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"kv/internal/words"
 	"kv/repl/command"
@@ -57,14 +56,9 @@ func (s *Session) offered() command.Table {
 	return append(slices.Clone(blockWords), command.Group{Commands: usual})
 }
 
-// blockStatus shows the open transaction of a session in its prompt; see command.Of.
-type blockStatus struct{ of atomic.Pointer[memory] }
-
-var _ command.Statuser = (*blockStatus)(nil)
-
-// Status returns "" unless a transaction is open.
-func (b *blockStatus) Status() string {
-	open := b.of.Load().block.Load()
+// blockStatus describes the open transaction for the prompt. It returns "" if none is open.
+func (m *memory) blockStatus() string {
+	open := m.block.Load()
 	if open == nil {
 		return ""
 	}

@@ -1,4 +1,3 @@
-// Package session has what the commands of a session share, so that they need not import each other: observers,
-// questions, watches in the background, and small values such as the last write or the lessons that are done.
-// repl/DESIGN.md lists who writes and who reads each value.
+// Package session has what the commands of a session do in the same way: they tell observers what happens, note their
+// writes, and prepare their questions.
 package session

@@ -15,7 +15,7 @@ import (
 // motion gives them more time, and the undo of a browser tab counts those that change something.
 
 // Observer is told of each command before it runs. One that observes the whole session stands in
-// script.Session.Observers. A feature that begins and ends, such as a lesson, is a value of the command.State, and is
+// script.Session.Observers. A feature that begins and ends, such as a lesson, is one of command.State.Features, and is
 // told while it is there. WithObserver adds one for a single line.
 type Observer interface {
 	// Observe may ask c to be told more, and returns the context for the command.
@@ -87,7 +87,13 @@ func observersIn(ctx context.Context) []Observer {
 // Begin tells the session's observers and all others of a command, and returns the context for the command. The caller
 // must call End.
 func (c *Command) Begin(ctx context.Context, ofSession []Observer) context.Context {
-	for _, o := range slices.Concat(ofSession, command.All[Observer](c.Env.State), observersIn(ctx)) {
+	var features []Observer
+	for _, slot := range c.Env.State.Features() {
+		if o, ok := slot.Peek().(Observer); ok {
+			features = append(features, o)
+		}
+	}
+	for _, o := range slices.Concat(ofSession, features, observersIn(ctx)) {
 		ctx = o.Observe(ctx, c)
 	}
 	return client.ObserveCalls(context.WithValue(ctx, jsonKey{}, c.JSON), c.request)

@@ -16,7 +16,6 @@ import (
 	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 const (
@@ -75,7 +74,7 @@ func Begin(ctx context.Context, env *command.Env, out *print.Printer, style Styl
 		return Off(ctx), nil
 	}
 	l := &Line{env: env, screen: screen{out: out, env: env, style: style}, wake: make(chan struct{}, 1)}
-	l.metPreparation = command.Of[session.Preparations](env.State).Watch()
+	l.metPreparation = env.State.Preparations.Watch()
 	drawing, cancel := context.WithCancel(context.WithoutCancel(ctx)) // after Ctrl-C, a command may still have to wait
 	l.cancel = cancel
 	l.running.Go(func() { l.draw(drawing) })

@@ -11,7 +11,6 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/condition"
-	"kv/repl/lab"
 	"kv/repl/print"
 	"kv/repl/session"
 )
@@ -45,10 +44,11 @@ func (l *Line) text(w *wait) (text, advice string) {
 }
 
 func (l *Line) isInSlowMotion() bool {
-	if l.env.Playground == nil {
+	motion, isUsed := l.env.State.Motion.Peek().(interface{ Pace() (time.Duration, bool) }) // a lab.Motion
+	if !isUsed {
 		return false
 	}
-	pace, on := lab.MotionOf(l.env).Pace()
+	pace, on := motion.Pace()
 	return on && pace > 0
 }
 

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kv/client"
@@ -16,7 +17,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/load"
 	"kv/repl/print"
-	"kv/repl/session"
+	"kv/repl/state"
 	"kv/repl/waiting"
 )
 
@@ -46,7 +47,7 @@ var loadCommand = &command.Command{
 				if flags.rate, err = command.UpTo(maxRate)(rate); err != nil {
 					return nil, command.Misuse("invalid RATE %q: %v", rate, err)
 				}
-				return command.Of[background](env.State).start(ctx, env, flags)
+				return env.State.Load.Get[background]().start(ctx, env, flags)
 			}
 		}
 	},
@@ -120,18 +121,18 @@ type background struct {
 	clients  *clients // guarded by mu; nil if none runs
 	starting bool     // guarded by mu
 	// running tells the page whether clients is set; nil before the first load. Guarded by mu.
-	running *session.RunningLoad
+	running *atomic.Bool
 	// keeper takes over the load and its history at the end of the session. It is nil before the first load, and if the
 	// load ends with the session. Both are guarded by mu.
-	keeper  *session.LoadKeeper
+	keeper  *state.LoadKeeper
 	history *check.History
 }
 
 // currentLoad returns the session's own load if that is running, and otherwise the load of an earlier session, if one
 // was kept.
 func currentLoad(env *command.Env) *background {
-	own := command.Of[background](env.State)
-	kept, isKept := session.LoadKeeperOf(env).Load().(*background)
+	own := env.State.Load.Get[background]()
+	kept, isKept := env.State.LoadKeeper.Load().(*background)
 	if isKept && !own.runs() {
 		return kept
 	}
@@ -154,7 +155,7 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	if taken {
 		return nil, errors.New("a load is running already; end it with `load stop`")
 	}
-	keeper := session.LoadKeeperOf(env)
+	keeper := env.State.LoadKeeper
 	keeper.Discard()
 	// The random part keeps loads of other sessions off these keys.
 	cfg := load.Config{Prefix: fmt.Sprintf("load/%06x/", rand.Uint32N(1<<24)), Seed: rand.Uint64(), History: env.History}
@@ -163,7 +164,7 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	defer b.mu.Unlock()
 	b.clients, b.starting = clients, false
 	b.keeper, b.history = keeper, env.History
-	b.running = command.Of[session.RunningLoad](env.State)
+	b.running = &env.State.LoadRuns
 	b.running.Store(err == nil)
 	return loadStarted{Rate: flags.rate, Clients: flags.clients, Prefix: cfg.Prefix, keys: flags.keys}, err
 }

@@ -9,7 +9,6 @@ import (
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/shelltest/transcript"
 )
 
@@ -21,7 +20,7 @@ func TestCompareSinceAtThePrompt(t *testing.T) {
 			s := transcript.Start(t, table, 1, func(c *node.Config) { c.MaxClusterVersion = version })
 			for _, key := range []string{"first", "second", "third"} {
 				status, _ := s.Env.Client.Status(t.Context(), "")
-				session.RevisionsOf(s.Env).Note(status)
+				s.Env.State.Revisions.Note(status)
 				time.Sleep(40 * time.Second)
 				must(t, s, "put "+key+" v")
 			}

@@ -3,7 +3,6 @@ package keys
 import (
 	"bytes"
 	"context"
-	"sync"
 	"time"
 
 	"kv/client"
@@ -35,7 +34,7 @@ func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) 
 	if r.KV != nil {
 		before = *r.KV
 	}
-	texts := command.Of[drafts](env.State)
+	texts := &env.State.Drafts
 	text, fold := print.UnfoldJSON(before.Value)
 	const resume = "Continue with your text that was not stored? The key may have changed since."
 	if kept, ok := texts.Load(key); ok && env.Offer(resume) {
@@ -122,6 +121,3 @@ type saved struct {
 	written
 	timed
 }
-
-// drafts keeps edited texts that were not stored, by key.
-type drafts struct{ sync.Map }

@@ -12,6 +12,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
+	"kv/repl/state"
 	"kv/repl/syntax"
 )
 
@@ -43,7 +44,7 @@ var watch = &command.Command{
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
 		program := programFlag(f, "run `PROGRAM` with sh for each change")
-		state := f.Bool("state", false, "give the program all keys, at the start and after changes")
+		withState := f.Bool("state", false, "give the program all keys, at the start and after changes")
 		chosen := filterFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			keys, err := chosen.keys(command.First(args))
@@ -53,7 +54,7 @@ var watch = &command.Command{
 			if err := program.check(env); err != nil {
 				return nil, err
 			}
-			if *state {
+			if *withState {
 				if err := checkState(f, program); err != nil {
 					return nil, err
 				}
@@ -80,7 +81,7 @@ var watch = &command.Command{
 			if *previous {
 				options = append(options, client.WatchPrev())
 			}
-			inBackground := session.BackgroundAllowed(ctx) && count == 0 && !program.given()
+			inBackground := state.BackgroundAllowed(ctx) && count == 0 && !program.given()
 			w, err := openWatch(ctx, env.Client, keys, options, inBackground)
 			if err != nil {
 				return nil, err
@@ -114,7 +115,7 @@ var watch = &command.Command{
 				if len(args) > 0 {
 					name += " " + syntax.Quote(args[0])
 				}
-				return session.BackgroundAnswer{Name: name, Greeting: greeting, Changes: events, Stop: w.Close}, nil
+				return state.BackgroundAnswer{Name: name, Greeting: greeting, Changes: events, Stop: w.Close}, nil
 			}
 			return events, nil
 		}

@@ -13,7 +13,6 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 // when is a revision, or a time that stands for the revision which the store had then. The zero value is now.
@@ -127,7 +126,7 @@ func revisionSince(ctx context.Context, env *command.Env, w when, keys client.Ra
 	}
 	status, err := env.Client.Status(ctx, "")
 	at := cmp.Or(w.time.At, time.Now().Add(-w.time.Ago))
-	seen, ok := session.RevisionsOf(env).Before(status.ClusterID, at)
+	seen, ok := env.State.Revisions.Before(status.ClusterID, at)
 	first, age := kverr.From(refusal).Revision, print.Duration(time.Since(seen.Time))
 	switch {
 	case err != nil || !ok || at.After(time.Now()):

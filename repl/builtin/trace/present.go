@@ -15,7 +15,6 @@ import (
 	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 // A write is worth a sentence if it has taken slowWrite, and has ended at most recentWrite ago.
@@ -95,7 +94,7 @@ func activeFaults(env *command.Env) []string {
 
 // lastSlowWrite returns sentences about the last write of the session, if it has succeeded, but slowly.
 func lastSlowWrite(env *command.Env) []string {
-	w, failed := session.LastWrite(env), env.State.FailedWrite.Load()
+	w, failed := env.State.LastWrite.Load(), env.State.FailedWrite.Load()
 	if w == nil || w.Held || (failed != nil && failed.Ended.After(w.Ended)) {
 		return nil
 	}

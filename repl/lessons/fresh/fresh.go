@@ -55,7 +55,7 @@ func Watch(ctx context.Context) (_ context.Context, replaced *atomic.Bool) {
 
 // Replace calls replace, which gives the playground another cluster, and moves the session to that cluster.
 func Replace(ctx context.Context, env *command.Env, replace func() error) error {
-	defer command.Of[session.Preparations](env.State).Begin()()
+	defer env.State.Preparations.Begin()()
 	CalmDown(ctx, env)
 	err := replace()
 	noteBeginning(env)
@@ -73,6 +73,6 @@ func Forget(env *command.Env) {
 	env.History.Reset()
 	env.State.FailedWrite.Store(nil)
 	OwnersOf(env).forget()
-	session.ForgetLastWrite(env)
+	env.State.LastWrite.Store(nil)
 	condition.Forget(env)
 }

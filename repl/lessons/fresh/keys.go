@@ -24,7 +24,7 @@ var loadKey = words.Regexp(`^load/[0-9a-f]{6}/[0-9]+$`)
 
 // Owners tells the keys of lessons from those of the user. A key is a lesson's if it has a value that a command of a
 // lesson has sent, and the user has not written it since. Any other key is the user's, except those of `load` and
-// `arrange`. It is a value of a command.State.
+// `arrange`.
 type Owners struct {
 	mu      sync.Mutex
 	lessons map[string][][sha256.Size]byte // guarded by mu; the hashes of the values that lessons have sent
@@ -33,7 +33,7 @@ type Owners struct {
 }
 
 // OwnersOf returns the owners of the keys in a session.
-func OwnersOf(env *command.Env) *Owners { return command.Of[Owners](env.State) }
+func OwnersOf(env *command.Env) *Owners { return env.State.Owners.Get[Owners]() }
 
 // Note notes a write of a lesson, or else of the user. A write may take effect even if it has not succeeded.
 func (k *Owners) Note(w Write, byLesson bool) {

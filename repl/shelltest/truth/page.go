@@ -9,9 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/repl/command"
 	"kv/repl/page"
-	"kv/repl/session"
 )
 
 // frame has those facts of a frame of the page that the shell states, too.
@@ -28,7 +26,7 @@ const pageTime = 4 * time.Second
 // readPage opens the page of the person's shell, and returns its facts as a statement.
 func (w *world) readPage() statement {
 	env, network := w.person.session.Env, w.gate.Network
-	command.Of[session.PagePort](env.State).Listen = func() ([]net.Listener, error) {
+	env.State.ListenForPage = func() ([]net.Listener, error) {
 		l, err := network.Listen("127.0.0.1:0")
 		return []net.Listener{l}, err
 	}

@@ -1,4 +1,4 @@
-package session
+package state
 
 import (
 	"slices"
@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/repl/command"
 )
 
 // mostKept bounds the moments of a cluster. The prompt looks every ten seconds, so they last for days.
@@ -24,9 +23,6 @@ type Revisions struct {
 	mu      sync.Mutex
 	moments map[string][]Moment // by cluster ID, oldest first; guarded by mu
 }
-
-// RevisionsOf returns the Revisions of a session.
-func RevisionsOf(env *command.Env) *Revisions { return command.Of[Revisions](env.State) }
 
 // Note notes the revision in a status that has just arrived.
 func (r *Revisions) Note(s client.Status) {

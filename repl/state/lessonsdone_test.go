@@ -1,4 +1,4 @@
-package session
+package state_test
 
 import (
 	"path/filepath"
@@ -6,21 +6,22 @@ import (
 	"testing"
 
 	"kv/repl/command"
+	"kv/repl/state"
 )
 
 // TestShared: two shells share a file, and neither loses the names of the other.
 func TestShared(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "lessons")
-	var one, other, nextDay LessonsDone
-	for _, d := range []*LessonsDone{&one, &other, &nextDay} {
+	var one, other, nextDay state.LessonsDone
+	for _, d := range []*state.LessonsDone{&one, &other, &nextDay} {
 		d.KeepIn(new(command.Host), file)
 	}
 	for i, name := range []string{"race", "lock", "race", "election"} {
-		if err := []*LessonsDone{&one, &other}[i%2].Add(name); err != nil {
+		if err := []*state.LessonsDone{&one, &other}[i%2].Add(name); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, d := range []*LessonsDone{&one, &other, &nextDay} {
+	for _, d := range []*state.LessonsDone{&one, &other, &nextDay} {
 		if got := d.Names(); !slices.Equal(got, []string{"election", "lock", "race"}) {
 			t.Errorf("done: %q", got)
 		}
@@ -29,7 +30,7 @@ func TestShared(t *testing.T) {
 
 // TestNoFile: a name that cannot be stored counts until the shell ends.
 func TestNoFile(t *testing.T) {
-	var d LessonsDone
+	var d state.LessonsDone
 	d.KeepIn(new(command.Host), t.TempDir())
 	if err := d.Add("race"); err == nil || !slices.Equal(d.Names(), []string{"race"}) {
 		t.Errorf("done: %q, error: %v", d.Names(), err)

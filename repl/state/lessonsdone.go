@@ -1,28 +1,32 @@
-package session
+package state
 
 import (
 	"errors"
 	"io"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"sync"
-
-	"kv/repl/command"
 )
 
-// LessonsDone is the names of the lessons that are done. It is a value of a command.State, so the shell and the page
-// share it. The zero value keeps them in memory.
+// Files is the part of command.Host that LessonsDone needs.
+type Files interface {
+	OpenRegular(name string) (*os.File, error)
+	WriteFile(name string, replace bool, write func(io.Writer) error) error
+}
+
+// LessonsDone is the names of the lessons that are done. The zero value keeps them in memory.
 type LessonsDone struct {
 	mu    sync.Mutex
-	host  *command.Host // guarded by mu
-	file  string        // guarded by mu; one name per line; "" for none
-	names []string      // guarded by mu; sorted
-	added func(string)  // guarded by mu; may be nil
+	host  Files        // guarded by mu
+	file  string       // guarded by mu; one name per line; "" for none
+	names []string     // guarded by mu; sorted
+	added func(string) // guarded by mu; may be nil
 }
 
 // KeepIn keeps the names in a file, too, which other shells may share. The file is created for the first name.
-func (d *LessonsDone) KeepIn(host *command.Host, file string) {
+func (d *LessonsDone) KeepIn(host Files, file string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.host, d.file = host, file

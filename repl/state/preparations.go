@@ -1,4 +1,4 @@
-package session
+package state
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 )
 
 // Preparations counts how often lessons have replaced, repaired or prepared the cluster. What the nodes go through
-// meanwhile means nothing to a person. It is a value of a command.State.
+// meanwhile means nothing to a person.
 type Preparations struct{ begun, ended atomic.Int64 }
 
 // Begin notes a preparation that lasts until end is called. It may be a part of another one.

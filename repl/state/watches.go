@@ -1,4 +1,4 @@
-package session
+package state
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"kv/client"
 	"kv/internal/wait"
 	"kv/internal/words"
-	"kv/repl/command"
 	"kv/repl/print"
 )
 
@@ -65,9 +64,6 @@ type watch struct {
 	retry chan struct{} // buffered by one: the watch may no longer have to wait for room
 }
 
-// WatchesIn returns the watches of a session.
-func WatchesIn(env *command.Env) *Watches { return command.Of[Watches](env.State) }
-
 // Notify calls wake whenever there is something to Take. It must not block.
 func (w *Watches) Notify(wake func()) {
 	w.mu.Lock()
@@ -99,9 +95,8 @@ func (w *Watches) HasPrompt() bool {
 
 // Start prints the greeting of an answer, and then formats its changes as out would print them. A watch with the same
 // name ends, so that no change is shown twice.
-func (w *Watches) Start(env *command.Env, a BackgroundAnswer, out print.Printer) error {
+func (w *Watches) Start(a BackgroundAnswer, out print.Printer) error {
 	w.stop(func(other *watch) bool { return other.Name == a.Name })
-	command.Of[switchGuard](env.State).watches = w
 	started := &watch{a, make(chan struct{}), make(chan struct{}, 1)}
 	w.mu.Lock()
 	w.running = append(w.running, started)
@@ -238,12 +233,3 @@ func (w *Watches) Take() string {
 	w.release()
 	return text
 }
-
-// switchGuard ends the watches when the session ends or changes to another cluster. The session then forgets the
-// guard, but keeps the Watches with the line that says so.
-type switchGuard struct{ watches *Watches }
-
-var _ command.Closer = (*switchGuard)(nil)
-
-// Close implements command.Closer.
-func (g *switchGuard) Close() { g.watches.End("the shell has switched to another cluster") }

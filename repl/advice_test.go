@@ -15,9 +15,9 @@ import (
 	"kv/node/playground"
 	"kv/proto/fault"
 	"kv/repl/builtin/cluster"
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/shelltest/transcript"
 	"kv/repl/syntax"
 )
 
@@ -52,7 +52,7 @@ func newNewcomer(t *testing.T, lines ...string) *newcomer {
 
 // sitDown makes the following lines typed ones. Before that, they are those of a script.
 func (n *newcomer) sitDown() {
-	transcript.PersonIn(n.shell.Env).Hears = func(string) {}
+	n.shell.Env.Audience = command.AtPrompt
 	for _, p := range []*print.Printer{n.shell.Out, n.shell.Err} {
 		p.Terminal, p.Size = true, func() (int, int) { return 200, 24 }
 	}

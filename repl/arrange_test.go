@@ -41,7 +41,7 @@ func asExaminee(t *testing.T, test func(*examinee)) {
 		e := &examinee{t: t}
 		e.session = New(Config{Client: c, Playground: p, Out: &e.out, Err: &e.out})
 		defer e.session.Close()
-		transcript.PersonIn(e.session.Env).Hears = func(string) {}
+		e.session.Env.Audience = command.AtPrompt
 		transcript.PersonIn(e.session.Env).Confirms = func(question string) bool {
 			e.asked = append(e.asked, question)
 			return false

@@ -177,7 +177,7 @@ func TestUnknownCommand(t *testing.T) {
 		"put a 'b; gte", "put a {\"b; gte",
 		`put a {"b": "; gte"}`, `put a {"b": 1}; <gte> a`, `<ptu> a {"b": 1}`, `<ptu> a {"b":`,
 		"every 1s memb", "every 1s <membr>", "expect <gte> a", "expect get a == b", "set a = <gte> a", "set a gte")
-	transcript.PersonIn(s.Env).Hears = func(string) {} // only a person can leave a transaction open
+	s.Env.Audience = command.AtPrompt // only a person can leave a transaction open
 	if code, _ := s.Run(t.Context(), "txn"); code != print.ExitOK {
 		t.Fatalf("exit code %d", code)
 	}

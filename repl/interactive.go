@@ -15,6 +15,7 @@ import (
 
 	"kv/client"
 	"kv/repl/advice"
+	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/line"
 	"kv/repl/page"
@@ -57,7 +58,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		editor.Above(print.Paragraphs(text).Draw(screen.Width()))
 	}
 	p := newPrompt(s, display{editor.SetPrompt, above, screen.Width})
-	s.Env.Person = promptPerson{editor, screen, p, &running}
+	s.Env.Audience, s.Env.Person = command.AtPrompt, promptPerson{editor, screen, p, &running}
 	first, err := p.start(ctx)
 	defer p.close()
 	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
@@ -68,7 +69,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	endWatches := context.CancelFunc(watches.end)
 	running.Store(&endWatches) // a dumb terminal sends a signal at the prompt, too
 	defer handleInterrupts(&running)()
-	if historyFile != "" && !s.Env.IsGuest() {
+	if historyFile != "" && s.Env.Host != nil {
 		s.Env.State.LessonsDone.KeepIn(s.Env.Host, historyFile+".lessons")
 	}
 	if s.Env.Playground != nil {
@@ -127,9 +128,7 @@ type promptPerson struct {
 	running *atomic.Pointer[context.CancelFunc] // what Ctrl-C calls
 }
 
-func (promptPerson) Interactive() bool { return true }
-func (promptPerson) Typed() bool       { return false }
-func (promptPerson) HasEditor() bool   { return true }
+func (promptPerson) HasEditor() bool { return true }
 
 func (p promptPerson) Confirm(question string) bool {
 	answer, err := p.editor.Read(p.screen.Question(question + " [y/N]"))

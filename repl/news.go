@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/lessons"
 	"kv/repl/news"
@@ -59,7 +60,7 @@ func (d *newsdesk) line() int {
 // Observe notes that a command at the prompt has changed a playground. Its answer has said what became of the nodes and
 // of the majority, but not who leads next.
 func (d *newsdesk) Observe(ctx context.Context, c *session.Command) context.Context {
-	if !c.Runs() || !c.Env.AtPrompt() || !c.Parsed.Command.Playground ||
+	if !c.Runs() || c.Env.Audience != command.AtPrompt || !c.Parsed.Command.Playground ||
 		!session.MayChange(c.Parsed.Command, c.Parsed.Args) {
 		return ctx
 	}

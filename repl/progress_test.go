@@ -17,6 +17,7 @@ import (
 
 	"kv/client"
 	"kv/node/nodetest/testsched"
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
 	"kv/repl/shelltest/transcript"
@@ -185,7 +186,7 @@ func TestWaitForAnAnswerDoesNotCountTowardsTimeout(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		const timeout = 3 * time.Second
 		d := startDistant(t, 0, timeout)
-		transcript.PersonIn(d.Env).Types = true
+		d.Env.Audience = command.Typed
 		transcript.PersonIn(d.Env).Confirms = func(string) bool {
 			d.cause("kill n1 n3 -y; wait 8s; start n1 n3; wait 10s")
 			return true

@@ -32,7 +32,7 @@ func TestNewsAfterCommands(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, Commands, 3)
-		transcript.PersonIn(s.Env).Hears = func(string) {}
+		s.Env.Audience = command.AtPrompt
 		news := make(chan string, 100)
 		p := startPrompt(t, s, new(atomic.Value), func(text string) { news <- text })
 		for _, c := range []struct {
@@ -54,7 +54,8 @@ func TestNewsAfterCommands(t *testing.T) {
 		} {
 			if c.onPage {
 				s.Env.Serve(t.Context(),
-					command.Guest{Out: io.Discard, Person: &transcript.Person{Hears: s.Env.Above}}, c.line)
+					command.Guest{Out: io.Discard, Audience: command.OnPage, Person: &transcript.Person{Hears: s.Env.Above}},
+					c.line)
 			} else {
 				ran := p.news.running()
 				s.Run(t.Context(), c.line)

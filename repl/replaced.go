@@ -44,7 +44,7 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 	p.cluster.Client.Reconnect()
 	fresh.Forget(env)
 	p.reached = next
-	if env.Interactive() {
+	if env.Audience.Interactive() {
 		env.Above("The playground has begun a fresh cluster. This shell goes on with that one.\n")
 	}
 	return true

@@ -8,7 +8,6 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
-	"kv/repl/shelltest/transcript"
 )
 
 // A single command shows the waiting line only to a person who has typed it, and never moves the cursor up.
@@ -34,7 +33,10 @@ func TestWaitingLineOfSingleCommand(t *testing.T) {
 		testsched.Virtual(t, func(t *testing.T) {
 			s, _ := attended(t, "put a 1")
 			var written strings.Builder
-			s.Single, s.Env.Person = true, &transcript.Person{Types: c.typed}
+			s.Single, s.Env.Audience = true, command.Unattended
+			if c.typed {
+				s.Env.Audience = command.Typed
+			}
 			s.Global = func(*flag.FlagSet) func(*command.Env) error { return nil }
 			s.Err.Out, s.Err.Size = &written, func() (int, int) { return c.columns, 24 }
 			s.Run(t.Context(), "expect -o "+c.format+" get a == 2 within 2500ms")

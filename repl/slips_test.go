@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
+	"kv/repl/command"
 	"kv/repl/shelltest/transcript"
 )
 
@@ -15,7 +16,7 @@ func TestSlipsShowTheWayOn(t *testing.T) {
 		s := transcript.Start(t, Commands, 1)
 		var said strings.Builder
 		s.Out.Out, s.Err.Out, s.Out.Terminal = &said, &said, true
-		transcript.PersonIn(s.Env).Hears = func(string) {}
+		s.Env.Audience = command.AtPrompt
 		transcript.PersonIn(s.Env).Confirms = func(question string) bool {
 			t.Errorf("asked in vain: %s", question)
 			return false

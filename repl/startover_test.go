@@ -127,7 +127,7 @@ func TestOldNodeIsNotBlamedForAll(t *testing.T) {
 		p.types("transfer n2", print.ExitNoQuorum, "no majority")
 		p.types("why", 0, "ago. This ends a minute after the last call.", "n1 stepped down")
 
-		p.session.Env.Person, p.session.Single = command.Nobody{}, true
+		p.session.Env.Audience, p.session.Env.Person, p.session.Single = command.Unattended, command.Nobody{}, true
 		p.session.Global = func(*flag.FlagSet) func(*command.Env) error { return nil }
 		p.types("get a -at n1", print.ExitFailed, "start it with -join", "Use the address of another member")
 	})

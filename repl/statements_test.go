@@ -21,9 +21,9 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/shelltest/transcript"
 )
 
 // onlooker is a person at `kv repl`, whose shell knows nothing of the faults that the test causes.
@@ -109,7 +109,7 @@ func (o *onlooker) open(options ...grpc.DialOption) string {
 		grpc.DialOption
 		dial.Network
 	}{grpc.WithContextDialer(o.routes.Dial), o.routes})...)
-	transcript.PersonIn(o.shell.Env).Hears = func(string) {}
+	o.shell.Env.Audience = command.AtPrompt
 	o.prompt = newPrompt(o.shell, display{
 		setPrompt: func(text string) { o.shown.Store(print.Uncolored(text)) },
 		above:     func(text string) { o.news <- text },

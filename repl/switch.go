@@ -14,7 +14,7 @@ import (
 // ends what the session has left running, such as a page. If the cluster does not answer, nothing changes, and the
 // errors are those of client.Health. The caller closes the clients.
 func Switch(ctx context.Context, s *script.Session, to script.Connection) (client.Health, error) {
-	h, _, err := new(condition.Lookout).Health(ctx, &command.Env{Person: command.Nobody{}, Client: to.Client})
+	h, _, err := new(condition.Lookout).Health(ctx, &command.Env{Client: to.Client})
 	if err != nil {
 		return h, err
 	}

@@ -77,17 +77,17 @@ func TestTyped(t *testing.T) {
 	} {
 		for _, where := range []string{"prompt", "page", "script"} {
 			said.Reset()
-			transcript.PersonIn(s.Env).Hears = nil
+			s.Env.Audience = command.Unattended
 			want := c.prompt
 			switch where {
 			case "prompt":
-				transcript.PersonIn(s.Env).Hears = func(string) {}
+				s.Env.Audience = command.AtPrompt
 				s.Run(t.Context(), c.line)
 			case "page":
 				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard,
-					Person: &transcript.Person{Hears: func(string) {}}}, "set n = echo 5")
+					Audience: command.OnPage, Person: command.Nobody{}}, "set n = echo 5")
 				s.Env.Serve(t.Context(),
-					command.Guest{Out: &said, Person: &transcript.Person{Hears: func(string) {}}}, c.line)
+					command.Guest{Out: &said, Audience: command.OnPage, Person: command.Nobody{}}, c.line)
 			default:
 				want = c.script
 				s.Play(t.Context(), strings.NewReader(c.line), "", nil)
@@ -130,9 +130,9 @@ func TestCommandForKey(t *testing.T) {
 		{"backup verify f.kv", false, false, "If you mean the file, write\n  backup 'verify' f.kv\n"},
 	} {
 		said.Reset()
-		transcript.PersonIn(s.Env).Hears = nil
+		s.Env.Audience = command.Unattended
 		if c.prompt {
-			transcript.PersonIn(s.Env).Hears = func(string) {}
+			s.Env.Audience = command.AtPrompt
 		}
 		s.Run(t.Context(), c.line)
 		r, err := s.Env.Client.Get(t.Context(), "get")
@@ -150,7 +150,7 @@ func TestSetSaysSo(t *testing.T) {
 	s := New(Config{Out: &said, Err: &said})
 	defer s.Close()
 	s.Run(t.Context(), "set a 1")
-	transcript.PersonIn(s.Env).Hears = func(string) {}
+	s.Env.Audience = command.AtPrompt
 	s.Play(t.Context(), strings.NewReader("set a 1"), "sourced.kv", nil)
 	s.Run(t.Context(), "set b = echo 2; set color dark blue; echo $color")
 	want := "This sets the variable $color of the shell, not a key. " +

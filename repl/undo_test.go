@@ -14,6 +14,7 @@ import (
 	"kv/client"
 	"kv/node"
 	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
 	"kv/repl/shelltest/transcript"
@@ -124,7 +125,7 @@ func TestRevertOnCompactedHistory(t *testing.T) {
 		}
 		p.types("get color -rev 8", print.ExitFailed, "compacted")
 		p.types("compare color -rev 8", print.ExitFailed, "compacted")
-		transcript.PersonIn(p.session.Env).Hears = nil // a script
+		p.session.Env.Audience = command.Unattended // a script
 		p.types("revert color 8; expect get color == blue", 0)
 	})
 }

@@ -55,7 +55,7 @@ func attended(t *testing.T, before string) (*script.Session, *screen) {
 		t.Fatalf("%s: exit code %d", before, code)
 	}
 	time.Sleep(5 * time.Second) // the nodes notice the faults
-	transcript.PersonIn(s.Env).Hears = func(string) {}
+	s.Env.Audience = command.AtPrompt
 	for _, p := range []*print.Printer{s.Out, s.Err} {
 		p.Out, p.Terminal, p.Size = shown, true, func() (int, int) { return 80, 24 }
 	}
@@ -134,7 +134,7 @@ func TestNoWaitingLine(t *testing.T) {
 		s, shown := attended(t, "put a/1 1; put a/2 2")
 		transcript.PersonIn(s.Env).Confirms = func(string) bool { time.Sleep(time.Minute); return false }
 		s.Run(t.Context(), "delete -prefix a/")
-		transcript.PersonIn(s.Env).Hears = nil
+		s.Env.Audience = command.Unattended
 		s.Run(t.Context(), "kill n2 n3 -y")
 		time.Sleep(5 * time.Second)
 		s.Run(t.Context(), "put a 1")
@@ -151,7 +151,7 @@ func TestWaitingLineOnThePage(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s, _ := attended(t, "hold -pace step")
 		page := new(screen)
-		guest := command.Guest{Out: page, Columns: 80, Person: &transcript.Person{Hears: func(string) {}}}
+		guest := command.Guest{Out: page, Columns: 80, Audience: command.OnPage, Person: command.Nobody{}}
 		var running sync.WaitGroup
 		running.Go(func() { s.Env.Serve(t.Context(), guest, "put a 1") })
 		time.Sleep(3 * time.Second)

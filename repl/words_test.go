@@ -31,7 +31,7 @@ func withTypist(t *testing.T, nodes int, outside bool, test func(*typist), tune 
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, Commands, nodes, tune...)
 		p := &typist{T: t, session: s, nodes: s.Env.Playground}
-		transcript.PersonIn(s.Env).Hears = func(string) {}
+		s.Env.Audience = command.AtPrompt
 		transcript.PersonIn(s.Env).Confirms = func(question string) bool {
 			p.asked = question
 			return false
@@ -171,7 +171,7 @@ func TestRevertAsksBeforeALoss(t *testing.T) {
 		p.types("put y 1; put y 2; compact -y 11", 0)
 		p.typesUnasked("revert y 1", print.ExitFailed, "`revert y 10`")
 
-		transcript.PersonIn(p.session.Env).Hears = nil // a script
+		p.session.Env.Audience = command.Unattended // a script
 		p.typesUnasked("put new 1; revert new 11; get new", print.ExitNotFound)
 	})
 }

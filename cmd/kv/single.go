@@ -29,11 +29,11 @@ func (s streams) runSingle(
 		tuning.UseOneProcessor()
 	}
 	shared.ctx = ctx
-	person := &singlePerson{editor: editor, ctx: ctx, command: c, connection: shared, wasTyped: s.typed()}
+	person := &singlePerson{editor: editor, ctx: ctx, command: c, connection: shared}
 	if !c.RunsScript {
 		session.Env.Person = person
 	}
-	shared.single.forPerson = !c.RunsScript && s.typedAs() != ""
+	shared.single.forPerson = !c.RunsScript && session.Env.Audience != command.Unattended
 	code, _ := session.Run(ctx, script.Quote(args))
 	if advice := shared.single.advice(shared.last.err); advice != "" {
 		_ = session.Err.Line(print.Dim(advice)) // there is nowhere to report it
@@ -57,15 +57,12 @@ type singlePerson struct {
 	ctx        context.Context
 	command    *command.Command
 	connection *connection
-	wasTyped   bool
 	declined   bool // the last question
 }
 
-func (p *singlePerson) Interactive() bool { return false }
-func (p *singlePerson) Typed() bool       { return p.wasTyped }
-func (p *singlePerson) HasEditor() bool   { return repl.Terminal(p.in, p.out) }
-func (p *singlePerson) Above(string)      {}
-func (p *singlePerson) isThere() bool     { return p.used || p.typed() }
+func (p *singlePerson) HasEditor() bool { return repl.Terminal(p.in, p.out) }
+func (p *singlePerson) Above(string)    {}
+func (p *singlePerson) isThere() bool   { return p.used || p.typed() }
 
 func (p *singlePerson) Confirm(question string) bool {
 	if p.isThere() && asksAboutCluster(p.command) {

@@ -30,8 +30,8 @@ type Line struct {
 	Env    *command.Env
 	// Err prints warnings.
 	Err *print.Printer
-	// Typed: a person has typed the line at a prompt. Single: the line is the arguments of kv.
-	Typed, Single bool
+	// Interactive: a person has typed the line at the prompt or on the page. Single: the line is the arguments of kv.
+	Interactive, Single bool
 	// NoNode is that of the session's script.Connection.
 	NoNode func() string
 

@@ -102,7 +102,7 @@ func (l *Line) doubtArguments(err error) error {
 	}
 	switch {
 	case doubt == "":
-	case err == nil && l.Env.Typed():
+	case err == nil && l.Env.Audience == command.Typed:
 		if !l.Env.Confirm(doubt + ". Continue?") {
 			return errors.New("nothing was done")
 		}
@@ -115,7 +115,7 @@ func (l *Line) doubtArguments(err error) error {
 // remark says what a command that is about to run does differently from what its author may expect.
 func (l *Line) remark() {
 	c := l.Command
-	if c.Remark != nil && !c.Overwrites && (l.Typed || l.Single) {
+	if c.Remark != nil && !c.Overwrites && (l.Interactive || l.Single) {
 		other, _ := l.named()
 		switch text, instead := c.Remark(l.Env, l.Args, other); {
 		case instead != "":

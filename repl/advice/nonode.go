@@ -13,7 +13,7 @@ import (
 func (l *Line) adviseStart(err error) error {
 	verdict, isVerdict := errors.AsType[*print.VerdictError](err)
 	unreachable := errors.Is(err, client.ErrUnreachable) || (isVerdict && verdict.Kind == print.Unavailable)
-	if !unreachable || (!l.Typed && !l.Single) || l.NoNode == nil || kverr.AdviceOf(err) != "" {
+	if !unreachable || (!l.Interactive && !l.Single) || l.NoNode == nil || kverr.AdviceOf(err) != "" {
 		return err
 	}
 	if l.Env.Playground != nil || len(l.Env.Client.Addresses()) != 1 { // the shell knows the members

@@ -66,7 +66,7 @@ func (l *Line) insteadOfShellFlag(name string) string {
 
 // adviseOtherMember tells a person whose shell knows only one address that other members may still serve.
 func (l *Line) adviseOtherMember(err error) error {
-	if !l.Typed || l.Env.Playground != nil || l.Env.Client == nil || !errors.Is(err, client.ErrUnreachable) {
+	if !l.Interactive || l.Env.Playground != nil || l.Env.Client == nil || !errors.Is(err, client.ErrUnreachable) {
 		return err
 	}
 	addresses := l.Env.Client.Addresses()

@@ -14,7 +14,9 @@ import (
 
 // Env is what commands may use. The session that runs a command owns it.
 type Env struct {
-	// Person has given the command, Output is where it prints, and Shell runs other commands for it.
+	// Audience says who reads the answer.
+	Audience Audience
+	// Person answers the command's questions, Output is where it prints, and Shell runs other commands for it.
 	Person
 	Output
 	Shell
@@ -26,7 +28,7 @@ type Env struct {
 	// History records what the session's reads and writes answered, for `check`; nil records
 	// nothing.
 	History *check.History
-	// Host gives access to the files and programs of this machine; nil denies both.
+	// Host gives access to the files and programs of this machine; nil denies both, as for a Guest.
 	Host *Host
 	// In is standard input; nil if there is none to read.
 	In io.Reader
@@ -36,14 +38,14 @@ type Env struct {
 	// the cluster, such as "kv -addr db1:8080 ", and in a shell it is empty.
 	LineStart string
 
-	// Screen: a person reads the answer, and no program does. Long lists stop early there.
+	// Screen: the answer is a table that no `|` or `>` takes away. Long lists stop early there.
 	Screen bool
 	// Remote runs a command that needs a playground in that of another process; nil if there is none. If addresses are
 	// given, it must be the playground at them.
 	Remote func(ctx context.Context, g Guest, line string, addresses []string) error
-	// Patient: a command that names the leader or a follower of a playground waits for an election. A test is faster than
-	// a person.
-	Patient bool
+	// AwaitsElection makes a command that names the leader or a follower of a playground wait until there is a leader.
+	// A test needs that, because its next command comes sooner than that of a person.
+	AwaitsElection bool
 	// TabWait is how long a completion waits for the cluster. With 0, it waits as briefly as suits the Tab key.
 	TabWait time.Duration
 
@@ -111,15 +113,10 @@ type Guest struct {
 	// Columns, unless it is 0, makes Out a terminal of this width: answers fit it, control characters are escaped, and
 	// `every` erases its last answer.
 	Columns int
-	// Person answers the questions of the commands. It is Nobody for a program.
-	Person Person
+	// Audience is OnPage for a person. Person answers the questions of the commands, and is Nobody for a program.
+	Audience Audience
+	Person   Person
 }
-
-// IsGuest reports whether the commands come from a Guest, such as the page. They reach neither files nor programs.
-func (e *Env) IsGuest() bool { return e.Host == nil }
-
-// AtPrompt reports whether a person types the commands at the prompt of the shell, and not on the page.
-func (e *Env) AtPrompt() bool { return e.Interactive() && !e.IsGuest() }
 
 // ErrDeclined is the error of a step that the person did not confirm.
 var ErrDeclined = errors.New("the command was not confirmed")

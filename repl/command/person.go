@@ -2,13 +2,31 @@ package command
 
 import "errors"
 
-// Person is whoever has given a command. The prompt, the page and a single command each have an implementation.
-// A script has Nobody, and so has a command that another command or a lesson asks for its answer.
+// Audience says who has given a command, and so reads its answer. It is decided once, where the line enters kv.
+type Audience uint8
+
+const (
+	// Unattended is a script or a program, also a command or a lesson that asks another command for its answer.
+	Unattended Audience = iota
+	// ProbablyTyped is like Typed, but nobody is asked: kv is not sure of the person, or the command asks nothing.
+	ProbablyTyped
+	// Typed is a person who has typed this one command into another shell, as in `kv delete a`.
+	Typed
+	// AtPrompt is a person at the prompt of kv.
+	AtPrompt
+	// OnPage is a person at the live page.
+	OnPage
+)
+
+// Interactive reports whether a person stays for the next command.
+func (a Audience) Interactive() bool { return a == AtPrompt || a == OnPage }
+
+// IsAsked reports whether Env.Confirm asks a person. If it does not, a command sends no request that only its question
+// needs.
+func (a Audience) IsAsked() bool { return a == Typed || a.Interactive() }
+
+// Person is how a command talks to its Audience. The prompt, the page and a single command each have an implementation.
 type Person interface {
-	// Interactive reports whether the person stays for the next command, as at the prompt and on the page.
-	Interactive() bool
-	// Typed reports whether the person has typed this one command into another shell, as in `kv delete a`.
-	Typed() bool
 	// Confirm asks a yes-or-no question whose default answer is no.
 	Confirm(question string) bool
 	// Offer asks a question whose default answer is yes, because a yes loses nothing.
@@ -29,8 +47,6 @@ var ErrNoEditor = errors.New("an editor needs the installed kv at a terminal, as
 // embed it for the things that they cannot do.
 type Nobody struct{}
 
-func (Nobody) Interactive() bool                   { return false }
-func (Nobody) Typed() bool                         { return false }
 func (Nobody) Confirm(string) bool                 { return true }
 func (Nobody) Offer(string) bool                   { return true }
 func (Nobody) HasEditor() bool                     { return false }

@@ -30,8 +30,8 @@ const MemberHelp = "a name, an address, a port, `leader` or `follower`"
 type Roster struct {
 	Playground *playground.Cluster
 	Client     *client.Client
-	// Patient: a role in the playground waits for an election; see Env.Patient.
-	Patient bool
+	// AwaitsElection is that of Env.
+	AwaitsElection bool
 }
 
 // Find returns the words with the names of members in the place of roles, addresses and ports. A name always wins, even
@@ -111,7 +111,7 @@ func (c Roster) findNode(word string, taken []string) (string, error) {
 	return "", kverr.Advise(kverr.ErrMemberNotFound.Withf("no further follower is running"), "`nodes` lists the nodes.")
 }
 
-// electionWait is how long a patient session waits for the leader of a playground.
+// electionWait is how long a Roster with AwaitsElection waits for the leader of a playground.
 const electionWait = 10 * time.Second
 
 // playgroundLeader returns the name of the leader, "" if there is none.
@@ -119,7 +119,7 @@ func (c Roster) playgroundLeader() string {
 	end := time.Now().Add(electionWait)
 	for {
 		leader := c.Playground.Leader()
-		if leader != "" || !c.Patient || time.Now().After(end) {
+		if leader != "" || !c.AwaitsElection || time.Now().After(end) {
 			return leader
 		}
 		time.Sleep(5 * time.Millisecond)
@@ -240,7 +240,7 @@ func needsFinding(word string) bool {
 // withMember returns a function that finds the member for a word, hands its name to set, and then calls run.
 func withMember(run Run, word string, set func(name string, args []string) error) Run {
 	return func(ctx context.Context, env *Env, args []string) (any, error) {
-		cluster := Roster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
+		cluster := Roster{Playground: env.Playground, Client: env.Client, AwaitsElection: env.AwaitsElection}
 		names, err := cluster.Find(ctx, word)
 		if err != nil {
 			return nil, err

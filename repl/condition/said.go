@@ -16,7 +16,7 @@ type said struct {
 
 // note changes what was said, if a person at the prompt has read it.
 func note(env *command.Env, change func(*said)) {
-	if s := &In(env).said; env.AtPrompt() {
+	if s := &In(env).said; env.Audience == command.AtPrompt {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		change(s)

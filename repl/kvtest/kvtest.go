@@ -90,7 +90,7 @@ func (c *Cluster) Run(commands string) string {
 	defer shell.Close()
 	shell.Env.State.LoadKeeper, shell.Env.History = c.loads, cmp.Or(c.loads.History(), shell.Env.History)
 	defer c.variables.lend(shell)()
-	shell.Env.Patient = true
+	shell.Env.AwaitsElection = true
 	// not t.Context, which ends before the clean-up
 	if code, _ := shell.Run(context.Background(), commands); code != 0 {
 		c.t.Fatalf("%s: %s", commands, &errs)

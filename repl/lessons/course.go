@@ -72,7 +72,7 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 	case r == nil:
 		return nil, judge.ErrNoLesson
 	}
-	return nil, r.send(ctx, env, judge.Learn{Word: word, Person: env.Interactive()})
+	return nil, r.send(ctx, env, judge.Learn{Word: word, Person: env.Audience.Interactive()})
 }
 
 // begin starts a lesson on a fresh or a repaired cluster, and plays it up to a step. That counts from 1, and 0 is the
@@ -104,7 +104,7 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 		c.reached = l
 	}
 	r := &run{env: env, lesson: bound, fresh: fresh}
-	r.start(ctx, judge.New(played, at, env.Interactive(), time.Now()))
+	r.start(ctx, judge.New(played, at, env.Audience.Interactive(), time.Now()))
 	c.run.Store(r)
 	return nil
 }

@@ -166,7 +166,7 @@ func (c *call) played(in lessonfile.Instruction, err error) judge.Played {
 	switch {
 	case c.ctx.Err() != nil:
 		return judge.Played{Err: context.Cause(c.ctx), Interrupted: true}
-	case err != nil && c.env.Interactive():
+	case err != nil && c.env.Audience.Interactive():
 		err = &print.VerdictError{Text: failure(in, err) + "\n`learn again` returns to the start of this step."}
 	case err != nil && !errors.Is(err, errNotDone):
 		err = kverr.Advise(err, "If the playground is past this step, start the lesson again.")

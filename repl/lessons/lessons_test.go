@@ -181,12 +181,15 @@ func (s *student) changeEnv(change func(*command.Env)) {
 func (s *student) atPrompt() {
 	above := make(chan string, 10_000)
 	s.above = above
-	s.changeEnv(func(env *command.Env) { transcript.PersonIn(env).Hears = func(text string) { above <- text } })
+	s.changeEnv(func(env *command.Env) {
+		env.Audience = command.AtPrompt
+		transcript.PersonIn(env).Hears = func(text string) { above <- text }
+	})
 }
 
 // inScript makes the student a script, which is asked nothing.
 func (s *student) inScript() {
-	s.changeEnv(func(env *command.Env) { transcript.PersonIn(env).Hears = nil })
+	s.changeEnv(func(env *command.Env) { env.Audience, transcript.PersonIn(env).Hears = command.Unattended, nil })
 }
 
 // awaits returns when the course has printed a text.

@@ -41,7 +41,7 @@ type unseenKey struct{}
 // unseen returns a context for expectations that a person never sees. `check` does not learn of their stale reads,
 // which often wait for a follower to catch up, and would prove that a healthy cluster is not linearizable.
 func unseen(ctx context.Context, env *command.Env) context.Context {
-	if !env.Interactive() {
+	if !env.Audience.Interactive() {
 		return ctx
 	}
 	return context.WithValue(ctx, unseenKey{}, true)
@@ -62,7 +62,7 @@ func (c *course) follow(ctx context.Context, o *session.Command) context.Context
 		cmd.Before = situationOf(o.Env)
 		_ = r.send(ctx, o.Env, judge.CommandBegan{Command: cmd}) // it fails only if the lesson was stopped
 	}
-	replaces := o.Parsed.Name == "arrange" && o.Env.Interactive() && (r == nil || !r.lesson.uses("arrange"))
+	replaces := o.Parsed.Name == "arrange" && o.Env.Audience.Interactive() && (r == nil || !r.lesson.uses("arrange"))
 	tapped, collected := fresh.CollectWrites(ctx)
 	o.AfterEnd(func(result session.Result) {
 		for _, w := range collected() {

@@ -209,7 +209,7 @@ func findOldKeys(ctx context.Context, env *command.Env, l *lesson) (ofLessons, o
 			}
 			if fresh.OwnersOf(env).IsLessons(kv) {
 				ofLessons = append(ofLessons, kv.Key)
-			} else if env.Interactive() && l.Puts(kv.Key) && !slices.Contains(ofUser, kv.Key) {
+			} else if env.Audience.Interactive() && l.Puts(kv.Key) && !slices.Contains(ofUser, kv.Key) {
 				ofUser = append(ofUser, kv.Key)
 			}
 		}

@@ -27,7 +27,7 @@ func (r *run) askConsent(learner *call, e judge.AskConsent) judge.Consented {
 	if e.Reason != "" {
 		learner.notify(e.Reason)
 	}
-	if !needsFresh(env, r.lesson) && (!r.fresh || !env.Interactive()) {
+	if !needsFresh(env, r.lesson) && (!r.fresh || !env.Audience.Interactive()) {
 		return judge.Consented{Err: consentToRepair(ctx, env, r.lesson, r.leftovers())}
 	}
 	if !fresh.MayReplace(ctx, env, "The lesson has to start again on an empty cluster.", nil) {
@@ -37,7 +37,7 @@ func (r *run) askConsent(learner *call, e judge.AskConsent) judge.Consented {
 }
 
 func (r *run) replay(learner *call, e judge.Replay) judge.Replayed {
-	if learner.env.Interactive() {
+	if learner.env.Audience.Interactive() {
 		learner.notify(e.Notice)
 	}
 	defer waiting.For(learner.ctx, "until the lesson has reached that step")()
@@ -107,7 +107,7 @@ func playAll(ctx context.Context, env *command.Env, script []lessonfile.Instruct
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case err != nil && env.Interactive():
+		case err != nil && env.Audience.Interactive():
 			return fmt.Errorf("line %d: %s", in.Line, failure(in, err))
 		case err != nil:
 			return fmt.Errorf("%s: %w", in.Text, err)

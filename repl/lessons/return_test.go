@@ -196,7 +196,7 @@ func TestWaiting(t *testing.T) {
 func TestEndedLie(t *testing.T) {
 	asPerson(t, func(s *student) {
 		var out strings.Builder
-		guest := command.Guest{Out: &out, Columns: 80, Person: &transcript.Person{Hears: func(string) {}}}
+		guest := command.Guest{Out: &out, Columns: 80, Audience: command.OnPage, Person: command.Nobody{}}
 		s.session.Env.Serve(s.t.Context(), guest, "lie n2 disk; lie n3 disk; heal n1; heal n3")
 		if got := out.String(); strings.Count(got, "no longer lies") != 1 || !strings.Contains(got, "`lie n3 disk`.") {
 			s.t.Errorf("the answers are\n%s", got)

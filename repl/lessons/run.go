@@ -83,7 +83,7 @@ func (r *run) bound() *lesson { return r.lesson.with(r.state.Load().Lesson) }
 
 // print prints a text above the line that the person types.
 func (r *run) print(text string) {
-	if r.env.Interactive() {
+	if r.env.Audience.Interactive() {
 		r.env.Above(text)
 		return
 	}
@@ -104,7 +104,7 @@ type loop struct {
 func (l *loop) serve() {
 	defer close(l.ended)
 	var ticks <-chan time.Time
-	if l.env.Interactive() {
+	if l.env.Audience.Interactive() {
 		ticks = time.Tick(judge.LookEvery)
 		l.handle(judge.TimePassed{}, nil)
 	}

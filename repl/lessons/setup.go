@@ -28,7 +28,7 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 		return false, errNeedsFresh("start a playground without -data")
 	}
 	leftovers, isFresh := c.run.Load().leftovers(), needsFresh(env, l)
-	if env.Interactive() && (env.Playground.Temporary() || isFresh) {
+	if env.Audience.Interactive() && (env.Playground.Temporary() || isFresh) {
 		c.end()
 		fresh.CalmDown(ctx, env)
 		l.adoptKeys(env)
@@ -147,7 +147,7 @@ func consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers
 		return err
 	}
 	written := l.WrittenKeys()
-	if !env.Interactive() || len(written) == 0 {
+	if !env.Audience.Interactive() || len(written) == 0 {
 		return nil
 	}
 	own, err := fresh.OwnersOf(env).UsersKeys(ctx, env, written...)
@@ -210,7 +210,7 @@ func (r *run) leaveHealthy() string {
 		return ""
 	}
 	// renew changes the client of its Env, and the loop reads r.env meanwhile, so it gets a copy.
-	if r.env.Interactive() || renew(r.ctx, new(*r.env), lessonfile.UsualSize, true) != nil {
+	if r.env.Audience.Interactive() || renew(r.ctx, new(*r.env), lessonfile.UsualSize, true) != nil {
 		return odd.stays
 	}
 	return odd.replaced

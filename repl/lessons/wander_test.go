@@ -61,6 +61,7 @@ func newWanderer(t *testing.T, l *lesson, seed int) *wanderer {
 	w.session.Out.Out, w.session.Err.Out = w, w
 	w.session.Err.Terminal = true // only a terminal shows what a command is waiting for
 	w.changeEnv(func(env *command.Env) {
+		env.Audience = command.AtPrompt
 		transcript.PersonIn(env).Hears = func(text string) { fmt.Fprint(w, text) }
 		transcript.PersonIn(env).Confirms = func(question string) bool {
 			fmt.Fprintln(w, question, "y")

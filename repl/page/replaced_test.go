@@ -8,7 +8,6 @@ import (
 	"kv/repl/lessons/fresh"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/shelltest/transcript"
 )
 
 // replaceCluster gives a session a new cluster. It calls meanwhile when the new nodes run, and the session's client
@@ -56,7 +55,7 @@ func TestCommandMeetsNewCluster(t *testing.T) {
 		for _, line := range []string{"log n1 1 2", "get old -stale -at n1", "put k 1"} {
 			var out strings.Builder
 			code := s.Env.Serve(t.Context(),
-				command.Guest{Out: &out, Columns: 200, Person: &transcript.Person{Hears: func(string) {}}}, line)
+				command.Guest{Out: &out, Columns: 200, Audience: command.OnPage, Person: command.Nobody{}}, line)
 			isExplained := strings.Contains(out.String(), "the playground got a new cluster while this command ran")
 			if code == print.ExitOK || !isExplained || rawError.MatchString(out.String()) {
 				t.Errorf("%s: exit code %d\n%s", line, code, &out)

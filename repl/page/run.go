@@ -84,7 +84,8 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 	j.send = stream(w)
 	j.reply(reply{ID: id})
 	columns := min(req.Columns, mostColumns)
-	guest := command.Guest{Out: j, Columns: max(columns, leastColumns), Person: visitor{job: j, shell: s.env.Person}}
+	guest := command.Guest{Out: j, Columns: max(columns, leastColumns), Audience: command.OnPage}
+	guest.Person = visitor{job: j, shell: s.env.Person}
 	if req.Format != "" {
 		guest = command.Guest{Out: j, Err: errorsOf{j}, Format: req.Format, Columns: columns, Person: command.Nobody{}}
 	}
@@ -165,7 +166,6 @@ type visitor struct {
 	shell command.Person // at the shell that serves the page
 }
 
-func (visitor) Interactive() bool              { return true }
 func (v visitor) Confirm(question string) bool { return v.job.confirm(question) }
 
 // Above prints what a command tells later above the prompt of the shell, if it has one.

@@ -32,9 +32,9 @@ func (s *Session) announce(
 // terminal themselves.
 func (s *Session) waitingScreen() *print.Printer {
 	switch {
-	case s.Env.IsGuest() && s.Env.Interactive():
+	case s.Env.Audience == command.OnPage:
 		return s.Out
-	case s.Env.Interactive() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
+	case s.Env.Audience.Interactive() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
 		return s.Err
 	}
 	return nil
@@ -44,7 +44,7 @@ func (s *Session) waitingScreen() *print.Printer {
 // too, and shares it with other programs.
 func waitingStyle(env *command.Env, format print.Format) waiting.Style {
 	switch {
-	case env.Interactive(), env.Typed() && format == print.Table:
+	case env.Audience.Interactive(), env.Audience == command.Typed && format == print.Table:
 		return waiting.Redrawn
 	case onWindows && format == print.Table: // Windows cannot tell who has typed a command
 		return waiting.Once
@@ -54,6 +54,6 @@ func waitingStyle(env *command.Env, format print.Format) waiting.Style {
 
 // canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.
 func (s *Session) canRunInBackground(c *call) bool {
-	isTyped := s.Env.AtPrompt() && !s.prompted && s.script == nil
+	isTyped := s.Env.Audience == command.AtPrompt && !s.prompted && s.script == nil
 	return isTyped && s.Out.Terminal && c.reader == "" && s.Env.State.Watches.HasPrompt()
 }

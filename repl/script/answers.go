@@ -96,7 +96,7 @@ func (s *Session) expandFor(c *command.Command, words []syntax.Word, inTransacti
 // the script must not take the help for a success.
 func (s *Session) checkHelp(c *call, words []string) error {
 	_, others := command.SplitFlags(c.flags, words)
-	if len(others) < 2 || s.typed() || (s.Single && s.ByPerson) {
+	if len(others) < 2 || s.isInteractiveLine() || (s.Single && s.Env.Audience != command.Unattended) {
 		return nil
 	}
 	return &print.UsageError{Command: c.Command, Text: "nothing was done, because -h and -help ask for help. " +

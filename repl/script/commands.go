@@ -66,7 +66,7 @@ func (s *Session) commands() []*command.Command {
 		{
 			Name: "clear", Help: "Clear the screen.", InTransaction: command.BesideTransaction,
 			Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
-				if !s.Out.Terminal || env.IsGuest() { // a page shows only the latest answer
+				if !s.Out.Terminal || env.Host == nil { // a page shows only the latest answer
 					return nil, nil
 				}
 				_, err := io.WriteString(s.Out.Out, "\x1b[H\x1b[2J")

@@ -92,7 +92,7 @@ func (s *Session) printAnswer(ctx context.Context, env *command.Env, c *call) (e
 	p := *s.Out
 	p.Format = cmp.Or(c.format, p.Format)
 	var took time.Duration // a table shows it only at the prompt and on the page
-	if s.Env.Interactive() || p.Format != print.Table {
+	if s.Env.Audience.Interactive() || p.Format != print.Table {
 		took = time.Since(c.out.began)
 	}
 	watch, isWatch := c.answer.(state.BackgroundAnswer)
@@ -120,7 +120,7 @@ func (s *Session) checkAllowed(ctx context.Context, env *command.Env, c *call) e
 	switch {
 	case c.NotOnEtcd != "" && env.Client != nil && env.Client.IsEtcd(ctx):
 		return client.ErrUnsupported.Withf("`%s` has no counterpart on etcd: %s", c.Name, c.NotOnEtcd)
-	case env.IsGuest() && slices.Contains(s.NotForGuests, c.Command):
+	case env.Host == nil && slices.Contains(s.NotForGuests, c.Command):
 		return fmt.Errorf("`kv %s` uses files or programs, which are not available here", c.Name)
 	case c.isSecret() && c.reader == "":
 		return keepPrivate(s.Out.Out)

@@ -50,7 +50,7 @@ func (p *pager) showsColors() bool { return job.ProgramName(p.name) == "less" }
 // pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
 // the program.
 func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
-	atPrompt := s.Env.Interactive() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
+	atPrompt := s.Env.Audience.Interactive() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
 	if !c.Paged || !atPrompt || c.reader != "" || os.Getenv("TERM") == "dumb" {
 		return nil
 	}

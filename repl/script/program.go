@@ -24,7 +24,7 @@ func (o *output) Program(ctx context.Context, p command.Program) (int, error) {
 	}
 	cmd.Env = s.programEnvironment(true, p.Variables)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.In, s.Out.Out, s.Err.Out
-	if p.In == nil && s.Env.Interactive() {
+	if p.In == nil && s.Env.Audience.Interactive() {
 		cmd.Stdin = os.Stdin
 	}
 	if r != nil {

@@ -85,7 +85,7 @@ func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) 
 		if next, answer, err = s.editBlock(*open, st.Words); err != nil {
 			return new(call), err
 		}
-	} else if env.Interactive() {
+	} else if env.Audience.Interactive() {
 		env.Note("The transaction is open. Type its lines: if, put, get, delete, list, else. " +
 			"Then `commit` sends them, and `abort` discards them.")
 	}
@@ -153,7 +153,7 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 	run := c.run
 	c.run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		answer, err := run(ctx, env, args)
-		if err == nil || !env.Interactive() || s.script != nil {
+		if err == nil || !env.Audience.Interactive() || s.script != nil {
 			s.block.Store(nil)
 		}
 		return answer, err
@@ -163,14 +163,14 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 
 // spoilBlock keeps a script from committing the open transaction after an error.
 func (s *Session) spoilBlock(err error) {
-	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Interactive() || s.script != nil) {
+	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Audience.Interactive() || s.script != nil) {
 		s.block.Store(&block{b.command, b.lines, b.size, true})
 	}
 }
 
 // endScript returns the exit code of a script, which fails if it leaves a transaction open.
 func (s *Session) endScript(code int) int {
-	if s.Env.Interactive() || s.block.Swap(nil) == nil || code != 0 {
+	if s.Env.Audience.Interactive() || s.block.Swap(nil) == nil || code != 0 {
 		return code
 	}
 	return s.conclude(command.Misuse("`txn` is not followed by `commit`, so nothing was sent"), 0, "")

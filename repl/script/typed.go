@@ -4,12 +4,15 @@ import "kv/repl/syntax"
 
 // This file turns what a person has typed into the language of scripts.
 
-// typed reports whether a person types the commands at a prompt.
-func (s *Session) typed() bool { return s.script == nil && (s.Env.Interactive() || s.asked) }
+// isInteractiveLine reports whether a person has typed the text at the prompt or on the page. The lines of a file that
+// they run with `source` have the same Audience, but are not typed.
+func (s *Session) isInteractiveLine() bool {
+	return s.script == nil && (s.Env.Audience.Interactive() || s.asked)
+}
 
 // keepJSON returns commands in which the JSON that a person has typed is read as it is. A script keeps its meaning.
 func (s *Session) keepJSON(text string) (string, error) {
-	if !s.typed() {
+	if !s.isInteractiveLine() {
 		return text, nil
 	}
 	text, _, err := syntax.QuoteJSON(text)

@@ -28,7 +28,7 @@ func FuzzTyped(f *testing.F) {
 		table := command.Table{{Commands: []*command.Command{{Name: "put", Args: "KEY [VALUE]", New: keep}, {Name: "txn", Args: "BLOCK", New: keep}}}}
 		out := &print.Printer{Out: io.Discard, Format: print.Plain}
 		s := New(new(command.Env), table, out, out)
-		s.Env.Person = interactive{}
+		s.Env.Audience = command.OnPage
 		s.table[1].Commands = nil // those of the shell may run without end
 		s.Run(t.Context(), "put k "+value)
 		isJSON := json.Valid([]byte(value)) && strings.ContainsAny(value[:1], "{[") && strings.TrimSpace(value) == value
@@ -38,7 +38,3 @@ func FuzzTyped(f *testing.F) {
 		s.Run(t.Context(), value)
 	})
 }
-
-type interactive struct{ command.Nobody }
-
-func (interactive) Interactive() bool { return true }

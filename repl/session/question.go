@@ -10,14 +10,10 @@ import (
 
 // This file prepares the question that a destructive command asks a person.
 
-// IsAsked reports whether Env.Confirm asks a person. If it does not, a command sends no request that only its
-// question needs.
-func IsAsked(env *command.Env) bool { return env.Interactive() || env.Typed() }
-
 // NeedMajority returns the error of a cluster that has no majority, so that a person does not confirm a write that
 // cannot succeed. It waits for an election as the write would. It does nothing if no person is asked.
 func NeedMajority(ctx context.Context, env *command.Env) error {
-	if !IsAsked(env) {
+	if !env.Audience.IsAsked() {
 		return nil
 	}
 	// A linearizable read needs a majority. An empty transaction is such a read, and needs no grant. But a member of
@@ -47,7 +43,7 @@ func ConfirmCurrent(env *command.Env, describe func() (question string, _ error)
 			return true, nil
 		case !env.Confirm(preface + question):
 			return false, nil
-		case !IsAsked(env):
+		case !env.Audience.IsAsked():
 			return true, nil
 		}
 		preface, confirmed = "The cluster has changed meanwhile. ", question

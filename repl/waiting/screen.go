@@ -43,7 +43,9 @@ type screen struct {
 }
 
 // isDumb reports whether the terminal cannot erase what it has printed.
-func (s *screen) isDumb() bool { return !s.env.IsGuest() && os.Getenv("TERM") == "dumb" }
+func (s *screen) isDumb() bool {
+	return s.env.Audience != command.OnPage && os.Getenv("TERM") == "dumb"
+}
 
 // show draws the line. advice, unless it is "", takes the place of the hint that Ctrl-C cancels.
 // Long names take several rows, and no word is cut.
@@ -56,11 +58,11 @@ func (s *screen) show(text, advice string, waited time.Duration) {
 	still, counting := text+" ("+hint+")", fmt.Sprintf("%s (%d s; %s)", text, waited/time.Second, hint)
 	fits := print.Width(counting) < cmp.Or(s.out.Width(), 80)
 	switch {
-	case s.env.IsGuest() && advice == "": // the page has a button to cancel
+	case s.env.Audience == command.OnPage && advice == "": // the page has a button to cancel
 		s.redraw(text, false)
-	case s.env.IsGuest(): // each new second would be read out by a screen reader
+	case s.env.Audience == command.OnPage: // each new second would be read out by a screen reader
 		s.redraw(still, false)
-	case s.style == Once, s.isDumb(), !fits && !s.env.AtPrompt():
+	case s.style == Once, s.isDumb(), !fits && s.env.Audience != command.AtPrompt:
 		s.keep(still)
 	default:
 		s.redraw(counting, fits)
@@ -85,7 +87,7 @@ func (s *screen) redraw(text string, inRow bool) {
 	}
 	// An Enter that is typed ahead would move the cursor, and the wrong row would be erased. A single command leaves
 	// the terminal as it is, because it may become a job in the background.
-	if s.unmute == nil && s.env.AtPrompt() && s.out.Mute != nil {
+	if s.unmute == nil && s.env.Audience == command.AtPrompt && s.out.Mute != nil {
 		s.unmute = s.out.Mute()
 	}
 	s.clear()
@@ -93,7 +95,7 @@ func (s *screen) redraw(text string, inRow bool) {
 	if s.out.Color {
 		text = print.Dim(text)
 	}
-	if !s.env.IsGuest() {
+	if s.env.Audience != command.OnPage {
 		text = eraseRow + text // the row may show progress, or keys that were typed ahead
 	}
 	end := "\n"
@@ -115,7 +117,7 @@ func (s *screen) clear() {
 	rows, width := 0, s.out.Width()
 	for row := range strings.SplitSeq(s.shown, "\n") {
 		rows++
-		if width > 0 && !s.env.IsGuest() { // a word may be wider than the terminal, and that may have shrunk
+		if width > 0 && s.env.Audience != command.OnPage { // a word may be wider than the terminal, and that may have shrunk
 			rows += max(print.Width(row)-1, 0) / width
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 // text says what a wait is for. advice says how the person can end the wait, or is "". l.mu is held.
@@ -58,7 +57,7 @@ func (l *Line) heldMessages() string {
 	switch p := l.env.Playground; {
 	case p == nil || !p.Network().Clock().Paused() || l.isInSlowMotion():
 		return ""
-	case l.env.IsGuest():
+	case l.env.Audience == command.OnPage:
 		return "`deliver` or `release` them"
 	}
 	return "after Ctrl-C, `deliver` or `release` them"
@@ -121,7 +120,7 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 	if errors.Is(err, kverr.ErrTransferring) && l.heldMessages() != "" { // the transfer lasts as long as the hold
 		isUnavailable = true
 	}
-	isUntrusted := errors.Is(err, client.ErrUntrusted) && l.env.Interactive()
+	isUntrusted := errors.Is(err, client.ErrUntrusted) && l.env.Audience.Interactive()
 	isMismatch, lookout := errors.Is(err, client.ErrClusterMismatch), condition.In(l.env)
 	switch {
 	case !l.isOfSession(failed):
@@ -147,7 +146,7 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 		return c, c.OtherCluster() != ""
 	}
 	// An error with advice of its own knows its cause, but an unready member cannot say which others are missing.
-	return c, kverr.AdviceOf(err) == "" || (c.IsUnready() && l.env.Interactive())
+	return c, kverr.AdviceOf(err) == "" || (c.IsUnready() && l.env.Audience.Interactive())
 }
 
 // isRefusal reports whether a typed command has failed at a member that serves no keys because another cluster calls
@@ -156,7 +155,7 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 func (l *Line) isRefusal(c condition.Condition, failed *wait, err error) bool {
 	isPassedOn := errors.Is(err, client.ErrNoLeader) && c.Outlook() > condition.NoLeader
 	isRefused := isPassedOn || errors.Is(err, client.ErrClusterMismatch)
-	return isRefused && c.Refusal(failed.member) != "" && session.IsAsked(l.env)
+	return isRefused && c.Refusal(failed.member) != "" && l.env.Audience.IsAsked()
 }
 
 // explained is an error of the cluster whose text has been replaced by its cause.

@@ -154,7 +154,7 @@ func (l lossOfVote) run(ctx context.Context, env *command.Env, word string, yes 
 // limitAnew lets the limit of -timeout begin again, because the time that a person took to answer does not count.
 func limitAnew(ctx context.Context, env *command.Env) (_ context.Context, stop func()) {
 	timeout, isGiven := env.Client.Timeout()
-	if !isGiven || !session.IsAsked(env) {
+	if !isGiven || !env.Audience.IsAsked() {
 		return ctx, func() {}
 	}
 	return env.Client.LimitOutage(ctx, timeout)
@@ -170,7 +170,7 @@ func (l lossOfVote) explain(ctx context.Context, env *command.Env, name string, 
 
 // nameOf returns the name of the member that a word stands for, or the word if it stands for none.
 func nameOf(ctx context.Context, env *command.Env, word string) (string, error) {
-	cluster := command.Roster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
+	cluster := command.Roster{Playground: env.Playground, Client: env.Client, AwaitsElection: env.AwaitsElection}
 	names, err := cluster.Find(ctx, word)
 	return command.First(names), err
 }
@@ -186,7 +186,7 @@ func (l lossOfVote) describe(ctx context.Context, env *command.Env, name string)
 	}
 	cluster := topologyOf(ctx, env)
 	loses, effect := cluster.apply(removal(name))
-	if loses && session.IsAsked(env) {
+	if loses && env.Audience.IsAsked() {
 		return "", l.unsafe(name, cluster.quorum())
 	}
 	return effect + strings.Replace(l.question, "NAME", name, 1), nil

@@ -15,7 +15,6 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/condition"
-	"kv/repl/session"
 
 	"kv/internal/words"
 	"kv/repl/print"
@@ -61,7 +60,7 @@ var health = &command.Command{
 		// A member knows how long a sync takes only once that has ended or has lasted for a while, which is so by now.
 		v.Facts = v.lookAgain()
 		v.forPerson = env.Screen && waiting.Attended(ctx)
-		v.isTyped = session.IsAsked(env)
+		v.isTyped = env.Audience.IsAsked()
 		condition.Said(env, v.condition())
 		v.notRenewed = env.Client.Renew(ctx)
 		v.links = v.checkLinks(ctx, env)

@@ -8,7 +8,6 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/condition"
-	"kv/repl/session"
 	"kv/repl/waiting"
 )
 
@@ -55,7 +54,7 @@ func timeFor(env *command.Env) time.Duration {
 	switch timeout, isGiven := env.Client.Timeout(); {
 	case isGiven:
 		return min(timeout, checkWait)
-	case session.IsAsked(env):
+	case env.Audience.IsAsked():
 		return checkWait
 	}
 	return scriptWait

@@ -7,14 +7,13 @@ import (
 	"kv/repl/command"
 	"kv/repl/condition"
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 // noAnswer is the verdict of `health` if no member answers. If kv knows only one address, a person learns that the
 // other members may be well.
 func noAnswer(env *command.Env, err error) error {
 	text := print.Describe(err).Error
-	if session.IsAsked(env) && env.Playground == nil && len(env.Client.Addresses()) == 1 {
+	if env.Audience.IsAsked() && env.Playground == nil && len(env.Client.Addresses()) == 1 {
 		text += ".\nkv knows no other address. If only this member is down, ask another one:" +
 			"\n  kv health -addr HOST:PORT"
 	}
@@ -27,7 +26,7 @@ func noAnswer(env *command.Env, err error) error {
 // noList is the verdict of `health` if a node answers, but does not list the members.
 func noList(ctx context.Context, env *command.Env, err error) error {
 	text, advice := print.Describe(err).Error, kverr.From(err).Advice
-	if env.Interactive() {
+	if env.Audience.Interactive() {
 		c, _ := condition.In(env).Look(ctx, env) // the condition says if no member answers
 		switch cause, remedy := c.Cause(""); {
 		case c.Outlook() == condition.NoAnswer && c.OtherCluster() != "":

@@ -170,7 +170,7 @@ func (a action) sentence(names []string) string {
 
 // findNodes returns the words with the names of nodes in the place of roles, addresses and ports.
 func findNodes(ctx context.Context, env *command.Env, words []string) ([]string, error) {
-	return command.Roster{Playground: env.Playground, Patient: env.Patient}.Find(ctx, words...)
+	return command.Roster{Playground: env.Playground, AwaitsElection: env.AwaitsElection}.Find(ctx, words...)
 }
 
 // errNoRole is the error of a role where a command needs a node that does not run.

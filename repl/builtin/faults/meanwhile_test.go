@@ -26,14 +26,14 @@ func TestClusterChangesDuringQuestion(t *testing.T) {
 				s := transcript.Start(t, table, 3)
 				var out strings.Builder
 				var asked []string
-				person := &transcript.Person{Types: true, Confirms: func(question string) bool {
+				person := &transcript.Person{Confirms: func(question string) bool {
 					asked = append(asked, question)
 					if len(asked) == 1 {
 						s.Env.Serve(t.Context(), command.Guest{Out: &out, Person: command.Nobody{}}, c.meanwhile)
 					}
 					return len(asked) == 1
 				}}
-				s.Env.Serve(t.Context(), command.Guest{Out: &out, Person: person}, c.line)
+				s.Env.Serve(t.Context(), command.Guest{Out: &out, Audience: command.Typed, Person: person}, c.line)
 				if len(asked) != 2 || !strings.Contains(asked[1], c.second) {
 					t.Errorf("asked %q\n%s", asked, &out)
 				}

@@ -30,7 +30,7 @@ func confirmDelete(env *command.Env, keys client.Range, n uint64) bool {
 
 // checkAsked refuses to change all keys if nobody can be asked, because an empty prefix may be an unset variable.
 func checkAsked(env *command.Env, keys client.Range, verb string) error {
-	if keys != client.Prefix("") || session.IsAsked(env) {
+	if keys != client.Prefix("") || env.Audience.IsAsked() {
 		return nil
 	}
 	return command.Misuse("the prefix is empty, so this would %s all keys. If you mean that, add -y", verb)

@@ -43,7 +43,7 @@ func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) 
 	d := &draft{env: env, key: key, text: text}
 	keep := func() {
 		texts.Store(key, d.text)
-		if env.Interactive() { // `kv edit` names a file instead
+		if env.Audience.Interactive() { // `kv edit` names a file instead
 			env.Note("Your text is kept for the next `edit %s` in this shell.", command.PasteArgument(key))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/repl/command"
 	"kv/repl/shelltest/transcript"
 )
 
@@ -13,7 +14,7 @@ func TestEditorFails(t *testing.T) {
 	t.Parallel()
 	s := transcript.Start(t, table, 1)
 	must(t, s, "put k one")
-	transcript.PersonIn(s.Env).Hears = func(string) {}
+	s.Env.Audience = command.AtPrompt
 	transcript.PersonIn(s.Env).Edits = func(text []byte) ([]byte, error) {
 		return append(text, '!'), errors.New("exit status 1")
 	}

@@ -17,7 +17,6 @@ import (
 
 	"kv/internal/words"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
@@ -75,7 +74,7 @@ func (f importFile) run(ctx context.Context, env *command.Env, p *backup.Plan) (
 		planFlags: f.flags, env: env, plan: p, verb: "import",
 		args: append([]string{f.Name}, flagIf(f.prefix != "", f.prefix)...), sourceFlags: f.sourceFlags(nil),
 		written: []client.Range{keys}, reviewed: []client.Range{client.Prefix(f.prefix)},
-		asks: f.prune, tellsUndo: f.prune || (p.Put > p.Added && (session.IsAsked(env) || !p.Atomic())),
+		asks: f.prune, tellsUndo: f.prune || (p.Put > p.Added && (env.Audience.IsAsked() || !p.Atomic())),
 		isPiped: isPipe(f.Name),
 		summary: fmt.Sprintf("%s to add, %d to change,%s %d unchanged, %d skipped because of a lease.",
 			words.Count(p.Added, "key"), p.Put-p.Added, deletions, p.Same, p.Leased),
@@ -83,7 +82,7 @@ func (f importFile) run(ctx context.Context, env *command.Env, p *backup.Plan) (
 		answer:  func(r backup.Result) any { return importedOf(p, r) },
 	}
 	replacesAll := p.Delete > 0 && p.Same == 0 && p.Put == p.Added
-	if replacesAll && !f.flags.yes && !f.flags.dryRun && !session.IsAsked(env) {
+	if replacesAll && !f.flags.yes && !f.flags.dryRun && !env.Audience.IsAsked() {
 		_ = p.Close() // an error concerns a temporary file that was deleted already
 		err := command.Misuse("the source has none of the present keys %s, so -prune would delete all %d",
 			which(p.Keys), p.Delete)

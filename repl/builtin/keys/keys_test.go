@@ -279,7 +279,10 @@ func testConfirm(t *testing.T) {
 		asked := ""
 		transcript.PersonIn(s.Env).Confirms = func(question string) bool { asked = question; return false }
 		before := must(t, s, "list -o json")
-		transcript.PersonIn(s.Env).Types = strings.Contains(c.line, "''") // only a person is asked about all keys
+		s.Env.Audience = command.Unattended
+		if strings.Contains(c.line, "''") { // only a person is asked about all keys
+			s.Env.Audience = command.Typed
+		}
 		text := must(t, s, c.line)
 		if !strings.HasSuffix(asked, c.question) || (asked == "") != (c.question == "") {
 			t.Errorf("%s asks %q", c.line, asked)

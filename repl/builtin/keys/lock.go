@@ -206,7 +206,7 @@ func (h *holder) run(ctx context.Context, env *command.Env, p *program, ttl time
 
 // exitText tells a person at the prompt how a program has failed. Elsewhere the exit code does.
 func exitText(env *command.Env, code int) string {
-	if !env.Interactive() {
+	if !env.Audience.Interactive() {
 		return ""
 	}
 	return fmt.Sprintf("the program ended with exit code %d", code)

@@ -10,7 +10,6 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 
-	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
@@ -20,7 +19,7 @@ import (
 // confirmRevert reports whether to give a key the value that it had at a revision. It asks a person if that would
 // delete the key, or if a typed number is a version of the key and none of its revisions: `get` shows both.
 func confirmRevert(ctx context.Context, env *command.Env, key string, revision uint64, isTyped bool) (bool, error) {
-	if !session.IsAsked(env) || revision == 0 { // Revert refuses 0
+	if !env.Audience.IsAsked() || revision == 0 { // Revert refuses 0
 		return true, nil
 	}
 	then, err := env.Client.Get(ctx, key, client.AtRevision(revision))
@@ -68,7 +67,7 @@ func adviseOnRevert(ctx context.Context, env *command.Env, key string, revision 
 		refusal := command.Misuse("%s", kverr.From(err).Text)
 		return kverr.Advise(refusal, "A program that has lost its lock must take it again, as with `lock`.")
 	}
-	if !errors.Is(err, client.ErrCompacted) || !session.IsAsked(env) {
+	if !errors.Is(err, client.ErrCompacted) || !env.Audience.IsAsked() {
 		return err
 	}
 	advice, isPresent := versionAdvice(ctx, env, key, revision)

@@ -14,7 +14,6 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/session"
 	"kv/repl/syntax"
 )
 
@@ -118,7 +117,7 @@ func (r *planRun) run(ctx context.Context) (any, error) {
 			return command.Unchanged, err
 		}
 	}
-	if r.asks && !r.yes && session.IsAsked(r.env) { // a person may have read the question for long
+	if r.asks && !r.yes && r.env.Audience.IsAsked() { // a person may have read the question for long
 		if err := r.guard(ctx); err != nil {
 			return nil, err
 		}

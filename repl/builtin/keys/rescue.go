@@ -86,7 +86,7 @@ func (s *rescue) isSafe(ctx context.Context, r *planRun) bool {
 		return false
 	case status.MaxHistoryChanges == 0:
 		// etcd does not tell its limits, so only a shell with files takes the precaution.
-		return r.env.IsGuest()
+		return r.env.Host == nil
 	case status.HistoryChanges >= status.MaxHistoryChanges || status.HistoryBytes >= status.MaxHistoryBytes:
 		return false
 	}

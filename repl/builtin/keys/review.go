@@ -10,7 +10,6 @@ import (
 	"kv/client/backup"
 	"kv/internal/words"
 	"kv/repl/print"
-	"kv/repl/session"
 )
 
 // review shows a plan before it is applied: in the answer to -dry-run, and in the question. A person sees old and new
@@ -134,7 +133,7 @@ func (r review) confirm() (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if !session.IsAsked(r.env) {
+		if !r.env.Audience.IsAsked() {
 			break
 		}
 		newest = append(newest, d)

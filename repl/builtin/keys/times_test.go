@@ -105,8 +105,6 @@ type witness struct {
 	asked func()
 }
 
-func (witness) Typed() bool { return true }
-
 func (w witness) Confirm(string) bool {
 	w.asked()
 	return false
@@ -125,6 +123,7 @@ func TestRevertSaysTheTimeBeforeItAsks(t *testing.T) {
 		for _, line := range []string{"revert shop/ -prefix ", "revert shop/b "} {
 			var screen strings.Builder
 			var before string
+			s.Env.Audience = command.Typed
 			s.Err.Out, s.Env.Person = &screen, witness{asked: func() { before = screen.String() }}
 			s.Run(t.Context(), line+typed.Format("15:04Z"))
 			if before != want {

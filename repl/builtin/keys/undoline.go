@@ -15,7 +15,6 @@ import (
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/session"
 )
 
 // An undo reads the old keys from the history. But a restore, an import or a copy of many transactions can push its own
@@ -151,7 +150,7 @@ func revertLines(env *command.Env, revision uint64, ranges ...client.Range) stri
 			flags = nil
 		case client.Prefix(""):
 			warning = " That also undoes all later writes."
-			if !session.IsAsked(env) {
+			if !env.Audience.IsAsked() {
 				flags = append(flags, "-y")
 			}
 		case client.Prefix(keys.From):

@@ -86,7 +86,7 @@ var watch = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			if env.Interactive() && env.Screen && !inBackground {
+			if env.Audience.Interactive() && env.Screen && !inBackground {
 				_ = env.Print("Watching. Press Ctrl-C to stop.") // the first change meets the same error
 			}
 			events := print.Live[event](func(yield func(event, error) bool) {

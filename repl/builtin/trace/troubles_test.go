@@ -84,7 +84,7 @@ func TestWhyOnPageBeginsWithNews(t *testing.T) {
 				serve := func(line string) string {
 					var out strings.Builder
 					page := command.Guest{
-						Out: &out, Columns: 70, Person: &transcript.Person{Hears: func(string) {}},
+						Out: &out, Columns: 70, Audience: command.OnPage, Person: command.Nobody{},
 					}
 					code := s.Env.Serve(t.Context(), page, line)
 					if code != print.ExitOK {
@@ -108,7 +108,7 @@ func TestWhyOnPageBeginsWithNews(t *testing.T) {
 
 // whyForPerson returns the answer of `why` as a person sees it.
 func whyForPerson(t *testing.T, env *command.Env) string {
-	env.Screen, transcript.PersonIn(env).Types = true, true
+	env.Screen, env.Audience = true, command.Typed
 	ctx, line := waiting.Begin(t.Context(), env, &print.Printer{Out: new(strings.Builder)}, 0)
 	defer line.End()
 	commands := table[1].Commands

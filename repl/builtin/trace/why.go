@@ -70,7 +70,7 @@ var why = &command.Command{
 			}
 		}
 		x.trouble = trouble
-		x.summaryFirst = isNews && env.Interactive() && env.IsGuest()
+		x.summaryFirst = isNews && env.Audience == command.OnPage
 		return x.withDamage(r), nil
 	},
 }

@@ -49,7 +49,7 @@ func confirmGrants(ctx context.Context, env *command.Env, name string, g client.
 		return true, nil
 	}
 	may := print.Visible(name) + " " + strings.Join(rights, " and ") + " all keys"
-	if !session.IsAsked(env) {
+	if !env.Audience.IsAsked() {
 		return false, command.Misuse("an empty prefix would let %s; give a prefix, or add -y if you mean all keys", may)
 	}
 	return session.Confirm(ctx, env, "Let "+may+"?")

@@ -17,7 +17,7 @@ import (
 // theirs, or if that is not known. why is the sentence before the question. unsure is not nil if the nodes may lack
 // some keys.
 func MayReplace(ctx context.Context, env *command.Env, why string, unsure error) bool {
-	if !session.IsAsked(env) {
+	if !env.Audience.IsAsked() {
 		return true
 	}
 	confirmed, _ := session.ConfirmCurrent(env, func() (string, error) { // the caller sees the error of ctx itself

@@ -5,11 +5,10 @@ import "kv/repl/command"
 // Person is a command.Person whose part a test plays. Where a field is not set, it acts as command.Nobody.
 type Person struct {
 	command.Nobody
-	// Hears gets what is printed above the prompt. It makes the person interactive.
+	// Hears gets what is printed above the prompt.
 	Hears    func(text string)
 	Confirms func(question string) bool
 	Edits    func(text []byte) ([]byte, error)
-	Types    bool
 }
 
 // PersonIn returns the Person of an environment for the test to change. Copies of env keep the Person that they have.
@@ -22,8 +21,6 @@ func PersonIn(env *command.Env) *Person {
 	return p
 }
 
-func (p *Person) Interactive() bool                          { return p.Hears != nil }
-func (p *Person) Typed() bool                                { return p.Types }
 func (p *Person) Confirm(question string) bool               { return p.Confirms == nil || p.Confirms(question) }
 func (p *Person) Offer(question string) bool                 { return p.Confirm(question) }
 func (p *Person) HasEditor() bool                            { return p.Edits != nil }

@@ -123,7 +123,7 @@ func (w *world) openShell() {
 	w.must(err)
 	p := &person{world: w, session: w.shell.NewSession(c, own), screen: &screen{world: w}}
 	p.session.Connect(script.Connection{Client: c})
-	p.session.Env.Person = newsReader{world: w}
+	p.session.Env.Audience, p.session.Env.Person = command.AtPrompt, newsReader{world: w}
 	for _, printer := range []*print.Printer{p.session.Out, p.session.Err} {
 		printer.Out, printer.Terminal, printer.Size = p.screen, true, func() (int, int) { return columns, 200 }
 	}
@@ -227,5 +227,4 @@ type newsReader struct {
 	world *world
 }
 
-func (newsReader) Interactive() bool   { return true }
 func (r newsReader) Above(text string) { r.world.hear(statement{source: fromNews, text: text}) }

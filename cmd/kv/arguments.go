@@ -60,7 +60,7 @@ func (s streams) nameFirst(args []string) (ordered []string, named bool) {
 	}
 	session, _ := s.newSession("help")
 	defer session.Close()
-	ordered = command.NameFirst(session.Table(), args, args, commonFlags)
+	ordered = session.Table().NameFirst(args, args, commonFlags)
 	name := strings.ToLower(ordered[0])
 	if slices.ContainsFunc(s.programs(nil).Commands, func(c *command.Command) bool { return c.Name == name }) {
 		ordered[0] = name

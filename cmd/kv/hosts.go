@@ -57,7 +57,7 @@ func (s streams) insteadOfAddress(words []string) string {
 func insteadOfHosts(flags, args []string) (word, instead string) {
 	table := shellTable()
 	for i, word := range args {
-		start, rest := slices.Clone(flags), command.NameFirst(table, args[i:], args[i:], nil)
+		start, rest := slices.Clone(flags), table.NameFirst(args[i:], args[i:], nil)
 		shell := []string{"repl"}
 		if hosts := strings.Trim(strings.Join(args[:i], ","), ",-"); hosts != "" { // without a -- before word
 			start, shell = append(start, "-addr", hosts), append(shell, hosts)

@@ -21,11 +21,11 @@ var shellFlags = map[string]string{
 
 // explainShellFlag replaces the text of a usage error if the line has a flag that belongs to the whole shell.
 func (l *Line) explainShellFlag(err error) {
-	var usage *print.UsageError
 	if l.Single || l.Env.Host == nil { // the visitor of a page cannot start a shell
 		return
 	}
-	if !errors.As(err, &usage) || l.Flags == nil || l.Args != nil || l.Command.Wraps() {
+	usage, isUsage := errors.AsType[*print.UsageError](err)
+	if !isUsage || l.Flags == nil || l.Args != nil || l.Command.Wraps() {
 		return
 	}
 	for _, word := range commandWords(l.Statement) {

@@ -61,7 +61,7 @@ func KVLine(args ...string) string {
 // NameFirst returns words in an order that begins with the name of a command, or as they are if there is none. Flags
 // may stand before the name and between its two words: `-o json lease list`. texts are the texts of words. common
 // defines the flags that all commands share; it may be nil.
-func NameFirst[W any](t Table, words []W, texts []string, common func(*flag.FlagSet)) []W {
+func (t Table) NameFirst[W any](words []W, texts []string, common func(*flag.FlagSet)) []W {
 	shared, _ := new(Command).flags(common)
 	var name []int
 	for _, c := range t.WithHidden() {

@@ -112,7 +112,7 @@ func startHelper(name string, cmd *exec.Cmd) (*link, error) {
 	}
 	if err != nil {
 		ours.Close()
-		if failed := new(fs.PathError); errors.As(err, &failed) && failed.Path == self {
+		if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == self {
 			err = fmt.Errorf("start %s, a helper of the program: %w", name, failed.Err)
 		}
 		return nil, err

@@ -104,7 +104,7 @@ func compileGlob(glob string) (Pattern, error) {
 		}
 	}
 	p, err := Regexp(expression + "$")
-	if wrong := new(syntax.Error); errors.As(err, &wrong) { // its text would quote the expression
+	if wrong, ok := errors.AsType[*syntax.Error](err); ok { // its text would quote the expression
 		err = errors.New(wrong.Code.String())
 	}
 	return p, err

@@ -127,8 +127,8 @@ func (k *kv) perform(ctx context.Context, c *client.Client, op Op) (missed bool,
 	}
 	r, err := c.Put(ctx, op.Key, op.Value, options...)
 	pending.Put(r, err)
-	var conflict *kverr.Error
-	if errors.Is(err, client.ErrConflict) && client.OutcomeOf(err) == client.NotDone && errors.As(err, &conflict) {
+	conflict, ok := errors.AsType[*kverr.Error](err)
+	if ok && errors.Is(err, client.ErrConflict) && client.OutcomeOf(err) == client.NotDone {
 		k.saw(op.Number, conflict.Revision, nil)
 		return true, nil
 	}

@@ -129,7 +129,7 @@ func TestPageOfARealCluster(t *testing.T) {
 	w.Click(button("#found ul", "ö"))
 	w.shows("#versions", `now.*"id": 12345678901234567890,\n.*<img src=x>`)
 	w.Wait(`!document.querySelector("img, #browser b")`)
-	browse.Eval[any](w.Page, `void (document.querySelector("#value").value = '"active":false')`)
+	w.Eval[any](`void (document.querySelector("#value").value = '"active":false')`)
 	w.Click(button("#search", "Find"))
 	w.shows("#found ul", `^<b>.xff/ö$`)
 	w.Click(button("nav", "Cluster"))

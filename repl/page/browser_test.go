@@ -63,7 +63,7 @@ func (w window) leader(members []string, followers int) string {
 	// The name is kept, because the next drawing may show no leader.
 	w.Wait(fmt.Sprintf(`%s.length === 1 && %q.includes(window.leaderSeen = %s[0]) && %s.length === %d`,
 		leaders, strings.Join(members, " "), leaders, following, followers))
-	return browse.Eval[string](w.Page, "window.leaderSeen")
+	return w.Eval[string]("window.leaderSeen")
 }
 
 func (w window) others(name string) []string {
@@ -96,7 +96,7 @@ func runsOf(command string) string {
 func (w window) tabTo(selector string) {
 	w.Wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
 	for range 40 {
-		if browse.Eval[bool](w.Page, fmt.Sprintf(`document.activeElement.matches(%q)`, selector)) {
+		if w.Eval[bool](fmt.Sprintf(`document.activeElement.matches(%q)`, selector)) {
 			return
 		}
 		w.Type(keyTab)
@@ -109,7 +109,7 @@ func quoted(text string) string { return regexp.QuoteMeta(text) }
 
 // press clicks the button for a command in a part of the page once it is enabled, and waits until the command has run.
 func (w window) press(part, command string) {
-	before := browse.Eval[int](w.Page, runsOf(command))
+	before := w.Eval[int](runsOf(command))
 	const buttons = `[...document.querySelectorAll("%s button:not([aria-disabled])")]`
 	const commandOf = `(b.querySelector("code")?.textContent ?? b.title.split("\n")[0])`
 	w.Click(fmt.Sprintf(buttons+`.find(b => %s === %q)`, part, commandOf, command))
@@ -119,7 +119,7 @@ func (w window) press(part, command string) {
 // enter types a command.
 func (w window) enter(command string) {
 	const submit = `(line => { line.value = %q; line.form.requestSubmit() })(document.querySelector("#line"))`
-	browse.Eval[any](w.Page, fmt.Sprintf(submit, command))
+	w.Eval[any](fmt.Sprintf(submit, command))
 }
 
 // shows waits until the text of the first element that a selector finds matches a regular expression.
@@ -145,7 +145,7 @@ func member(name string) string {
 func (w window) cutOff(name string) {
 	var x, y [2]float64
 	for i, other := range w.others(name) {
-		at := browse.Eval[[2]float64](w.Page, fmt.Sprintf(`(({x, y, width, height}) => [x + width / 2, y + height / 2])(%s.getBoundingClientRect())`, link(name, other)))
+		at := w.Eval[[2]float64](fmt.Sprintf(`(({x, y, width, height}) => [x + width / 2, y + height / 2])(%s.getBoundingClientRect())`, link(name, other)))
 		x[i], y[i] = at[0], at[1]
 	}
 	dx, dy := (x[1]-x[0])/3, (y[1]-y[0])/3
@@ -192,7 +192,7 @@ func TestPage(t *testing.T) {
 
 	t.Log("a link is cut")
 	w.Click(link(first, second))
-	pair := browse.Eval[string](w.Page, link(first, second)+".dataset.link")
+	pair := w.Eval[string](link(first, second) + ".dataset.link")
 	w.press("#details", "cut "+pair)
 	w.Wait(`document.querySelectorAll(".link.cut").length === 1`)
 	w.press("#tools", "heal")
@@ -247,7 +247,7 @@ func TestPageDrawsAtOnce(t *testing.T) {
 	} {
 		// No timer can run between the action and the look.
 		const look = `Promise.resolve(%s).then(() => document.querySelector(%q) !== null)`
-		if !browse.Eval[bool](w.Page, fmt.Sprintf(look, step.action, step.want)) {
+		if !w.Eval[bool](fmt.Sprintf(look, step.action, step.want)) {
 			t.Errorf("right after %s, the page has no %s", step.action, step.want)
 			w.shows(step.want, ".")
 		}
@@ -323,7 +323,7 @@ func TestPageLesson(t *testing.T) {
 	w.Click(button("nav", "Course"))
 	w.Click(button("#course", "1.2"))
 	w.shows("#lesson .place", `^Lesson 1\.21 of`)
-	for step := 1; !browse.Eval[bool](w.Page, `/done$/.test(document.querySelector("#lesson .place").textContent)`); {
+	for step := 1; !w.Eval[bool](`/done$/.test(document.querySelector("#lesson .place").textContent)`); {
 		w.Click(`document.querySelector("#lesson :is(.go, .choice)")`)
 		step++
 		w.shows("#lesson .place", fmt.Sprintf(`(%d of \d+|done)$`, step))
@@ -456,9 +456,9 @@ func TestPageRunsNoLink(t *testing.T) {
 	t.Parallel()
 	w := open(t, 1)
 	w.Wait(`document.querySelector("#welcome")`)
-	w.Go(browse.Eval[string](w.Page, "location.href") + "#lesson=1.1&run=put%20a%201")
+	w.Go(w.Eval[string]("location.href") + "#lesson=1.1&run=put%20a%201")
 	w.Wait(`document.querySelector("#welcome")`)
-	browse.Eval[any](w.Page, `location.hash = "run=put a 1"`)
+	w.Eval[any](`location.hash = "run=put a 1"`)
 	w.Wait(`location.hash === ""`)
 	w.enter("get a")
 	w.shows("#output", `^kv> get akey not found$`)
@@ -471,7 +471,7 @@ func TestPagePaste(t *testing.T) {
 	w := open(t, 1)
 	const text = "A=\"$b\"\r\n\t# it's \\n é 🙂\n"
 	pasteAfter := func(before string) string {
-		return browse.Eval[string](w.Page, fmt.Sprintf(`(line => {
+		return w.Eval[string](fmt.Sprintf(`(line => {
 			const clipboardData = new DataTransfer()
 			clipboardData.setData("text/plain", %q)
 			line.dispatchEvent(new Event("blur")) // removes the last remark

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/shelltest/browse"
 )
 
 // click is a button of a node, and what holds after a click on it.
@@ -127,7 +126,7 @@ var nodeStates = []struct {
 func (w window) succeeds(t *testing.T, line string) {
 	t.Helper()
 	const run = `.then(shell => shell.run(%q)).then(job => job.code === 0 ? "" : job.text)`
-	if failure := browse.Eval[string](w.Page, module("shell.js")+fmt.Sprintf(run, line)); failure != "" {
+	if failure := w.Eval[string](module("shell.js") + fmt.Sprintf(run, line)); failure != "" {
 		t.Fatalf("%s: %s", line, failure)
 	}
 }
@@ -136,7 +135,7 @@ func (w window) succeeds(t *testing.T, line string) {
 func (w window) offers(node, shown string, clicks []click) {
 	// The next frame may have been collected while the last command ran, so the picture must have got further.
 	playback := module("playback.js")
-	now := browse.Eval[float64](w.Page, playback+".then(p => p.latest().time)")
+	now := w.Eval[float64](playback + ".then(p => p.latest().time)")
 	w.Wait(fmt.Sprintf("%s.then(p => p.view(p.moment()).time >= %f)", playback, now+1000))
 	w.Wait(fmt.Sprintf(`%s?.closest(".member").textContent.includes(%q)`, member(node), shown))
 	w.settle()
@@ -153,7 +152,7 @@ func (w window) offers(node, shown string, clicks []click) {
 
 // choose clicks a button in the details of a node, and says yes to its question. It returns the button's command.
 func (w window) choose(c click) (command string) {
-	command = browse.Eval[string](w.Page, button("#details", c.label)+`.querySelector("code").textContent`)
+	command = w.Eval[string](button("#details", c.label) + `.querySelector("code").textContent`)
 	w.Click(button("#details", c.label))
 	if c.asks != "" {
 		w.shows("#question[open]", c.asks)
@@ -225,7 +224,7 @@ func (w window) cancelsHalfway(t *testing.T, node string, c click) {
 	w.Wait(module("playback.js") + ".then(p => p.latest().commands.at(-1).time + 3000 < p.latest().time)")
 	w.shows("#tools button:last-child", "^(Add|Replace) "+node)
 	w.saveScreenshot(t, "canceled "+c.label)
-	asks := strings.HasPrefix(browse.Eval[string](w.Page, lastTool+".textContent"), "Replace")
+	asks := strings.HasPrefix(w.Eval[string](lastTool+".textContent"), "Replace")
 	w.Click(lastTool)
 	if asks {
 		w.Click(`document.querySelector("#question[open] button[value=yes]")`)

@@ -12,7 +12,6 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/lessons"
-	"kv/repl/shelltest/browse"
 )
 
 var (
@@ -56,7 +55,7 @@ func ask(part string) string {
 
 // see fails the test if the page shows a raw error.
 func (c clicker) see() sight {
-	s := browse.Eval[sight](c.Page, ask("({...page, anyControl: 0, wayOn: 0})"))
+	s := c.Eval[sight](ask("({...page, anyControl: 0, wayOn: 0})"))
 	if at := rawError.FindStringIndex(s.Text); at != nil {
 		c.t.Fatalf("the page shows a raw error: %s", s.Text[max(0, at[0]-300):min(len(s.Text), at[1]+200)])
 	}
@@ -65,7 +64,7 @@ func (c clicker) see() sight {
 
 // click clicks where a function of testdata/clicks.js says, if it names a place.
 func (c clicker) click(choice string, times int) {
-	at := browse.Eval[*target](c.Page, ask(choice))
+	at := c.Eval[*target](ask(choice))
 	for i := 0; at != nil && i < times; i++ {
 		c.t.Logf("%s click %s", time.Now().Format("04:05.0"), at.Name)
 		c.Drag(at.X, at.Y, at.X, at.Y)
@@ -102,7 +101,7 @@ func (c clicker) goOn() {
 		}
 		c.click("page.wayOn()", 1)
 	}
-	c.t.Fatalf("no control leads on. The page shows:\n%s", browse.Eval[string](c.Page, "document.body.innerText"))
+	c.t.Fatalf("no control leads on. The page shows:\n%s", c.Eval[string]("document.body.innerText"))
 }
 
 // openClicker opens a page for a seed. With an even seed, it begins in a random lesson.

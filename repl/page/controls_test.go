@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/shelltest/browse"
 )
 
 // atStep waits until a lesson shows a step.
@@ -70,7 +69,7 @@ func TestPageIgnoresSecondClick(t *testing.T) {
 	w := openThree(t)
 	click := func(words string, count int) {
 		const event = `%s.dispatchEvent(new MouseEvent("click", { bubbles: true, detail: %d }))`
-		browse.Eval[any](w.Page, fmt.Sprintf(event, button("#tools", words), count))
+		w.Eval[any](fmt.Sprintf(event, button("#tools", words), count))
 	}
 	w.enter("hold -pace step")
 	w.ran("hold -pace step")
@@ -123,7 +122,7 @@ func TestPageStaysTranslated(t *testing.T) {
 	w.enter("learn 1.1")
 	w.atStep(1)
 	w.answers(t, "put pet cat", "OK")
-	browse.Eval[any](w.Page, translate)
+	w.Eval[any](translate)
 	w.data("n3", "^pet = cat$") // the page has drawn again
 	w.shows("#sentence", "^N1 LEADS IN TERM 2")
 	w.shows("#lesson .task", "WRITE ROME .*put city Rome")
@@ -132,7 +131,7 @@ func TestPageStaysTranslated(t *testing.T) {
 
 	w.Click(button("#lesson", "DO IT"))
 	w.atStep(2)
-	task := browse.Eval[string](w.Page, `document.querySelector("#lesson .task").textContent`)
+	task := w.Eval[string](`document.querySelector("#lesson .task").textContent`)
 	if strings.Contains(task, "ROME") {
 		t.Errorf("the next step keeps words of the last one: %s", task)
 	}

@@ -13,7 +13,6 @@ import (
 	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/lessons"
-	"kv/repl/shelltest/browse"
 )
 
 var (
@@ -84,7 +83,7 @@ func (w window) take(t *testing.T, item lessons.Item, isChallenge bool, sizes []
 	for step := 1; ; step++ {
 		w.settle()
 		w.lookWith(t, fmt.Sprintf("%s-%s-%02d", item.Place, item.Name, step), sizes, faultsScript, spokenScript)
-		place := browse.Eval[string](w.Page, `document.querySelector("#lesson .place").textContent`)
+		place := w.Eval[string](`document.querySelector("#lesson .place").textContent`)
 		if isChallenge || strings.HasSuffix(place, "done") {
 			return
 		}
@@ -153,7 +152,7 @@ func TestSpokenFindsHiddenLines(t *testing.T) {
 		{"off the screen", "#quote", "margin-top: 664px"},
 	} {
 		script := fmt.Sprintf(withStyle, module("playback.js"), c.selector, c.style, spokenScript)
-		if faults := browse.Eval[string](w.Page, script); !strings.Contains(faults, `"error:" is not in view`) {
+		if faults := w.Eval[string](script); !strings.Contains(faults, `"error:" is not in view`) {
 			t.Errorf("a line that is %s has the faults %q", c.way, faults)
 		}
 	}

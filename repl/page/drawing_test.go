@@ -5,14 +5,13 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/shelltest/browse"
 )
 
 // step delivers the message that the frames call the next one.
 func (w window) step() {
 	next := module("playback.js") + ".then(p => p.latest().held.find(m => m.next)?.id)"
 	w.Wait(next)
-	id := browse.Eval[int](w.Page, next)
+	id := w.Eval[int](next)
 	command := fmt.Sprint("deliver ", id)
 	w.enter(command)
 	w.ran(command)

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/shelltest/browse"
 )
 
 // onLaptopAndPhone runs a test once in each of the two smallest windows. look checks the picture, and saves it.
@@ -42,7 +41,7 @@ func TestPageGivesVerdictFirst(t *testing.T) {
 		w.answer("elect S2; release")
 		w.story("n2 became leader")
 		w.shows("#caption", "cannot exist")
-		story := browse.Eval[string](w.Page, `document.querySelector("#story").textContent`)
+		story := w.Eval[string](`document.querySelector("#story").textContent`)
 		if strings.Contains(story, "started kv") {
 			t.Errorf("the story is %s", story)
 		}
@@ -74,14 +73,14 @@ func TestPageKeepsLogsDuringRepair(t *testing.T) {
 		look("seven-elected")
 
 		const record = `.then(p => { window.rates = []; setInterval(() => rates.push(p.latest().writes), 50) })`
-		browse.Eval[any](w.Page, module("playback.js")+record)
+		w.Eval[any](module("playback.js") + record)
 		w.answer("release")
 		w.Wait(`document.querySelector("[data-log=n5] .round.applied")`)
-		w.saveScreenshot(t, fmt.Sprint(browse.Eval[int](w.Page, "innerWidth"), "-during-repair"))
+		w.saveScreenshot(t, fmt.Sprint(w.Eval[int]("innerWidth"), "-during-repair"))
 		log := figure7[4] + " 8 8"
 		w.showsLogs(log, log, log, log, log, log, log)
-		w.Wait(fmt.Sprintf("rates.length > %d + 30", browse.Eval[int](w.Page, "rates.length"))) // a rate takes a second
-		if most := browse.Eval[float64](w.Page, "Math.max(...rates)"); most > 0 {
+		w.Wait(fmt.Sprintf("rates.length > %d + 30", w.Eval[int]("rates.length"))) // a rate takes a second
+		if most := w.Eval[float64]("Math.max(...rates)"); most > 0 {
 			t.Errorf("the page has counted %.1f writes a second", most)
 		}
 		look("seven-repaired")

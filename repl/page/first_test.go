@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/shelltest/browse"
 )
 
 //go:embed testdata/first.js
@@ -50,14 +49,14 @@ func (w window) pressFirstButtons(t *testing.T, size string) {
 
 	t.Log("the write is paused at each message")
 	w.Click(button("#welcome", "Show me one write"))
-	browse.Eval[any](w.Page, sees("watchNodes()"))
+	w.Eval[any](sees("watchNodes()"))
 	w.shows("#write .now", ".")
 	w.press("#motion", "hold -pace step")
 	hasNext := module("playback.js") + ".then(p => p.latest().held.some(m => m.next))"
 	hasEnded := sees(`texts("#write .now b").includes("Everywhere")`)
 	for i := 0; ; i++ {
 		w.Wait(fmt.Sprintf("%s.then(hasNext => hasNext || %s)", hasNext, hasEnded))
-		if !browse.Eval[bool](w.Page, hasNext) {
+		if !w.Eval[bool](hasNext) {
 			break
 		}
 		w.settle()

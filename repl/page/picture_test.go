@@ -13,8 +13,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"kv/repl/shelltest/browse"
 )
 
 var picture = flag.String("picture", "", "write the moving picture of the README to this `file`; `make picture` does")
@@ -43,7 +41,7 @@ func TestPicture(t *testing.T) {
 			t.Fatalf("the write does not end: %q", slices.Compact(said))
 		}
 		record(100 * time.Millisecond)
-		said = append(said, browse.Eval[string](w.Page, sentence))
+		said = append(said, w.Eval[string](sentence))
 	}
 	if !slices.Contains(said, "Two of three have the write. It is committed.") {
 		t.Fatalf("the film lacks the majority: %q", slices.Compact(said))

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"kv/node/nodetest/testsched"
-	"kv/repl/shelltest/browse"
 )
 
 func TestPageScrolls(t *testing.T) {
@@ -31,7 +30,7 @@ func (w window) showsVerdicts(t *testing.T) {
 	w.ran(chaos)
 	for _, s := range []screen{{390, 664, false}, {1280, 720, false}} {
 		w.Resize(s.width, s.height, s.dark)
-		browse.Eval[any](w.Page, `document.querySelector("#output").scrollIntoView({ block: "nearest" })`)
+		w.Eval[any](`document.querySelector("#output").scrollIntoView({ block: "nearest" })`)
 		w.reads("#output", `PASS\s+\d+ fault`)
 		w.saveScreenshot(t, fmt.Sprintf("%dx%d-verdict", s.width, s.height))
 	}
@@ -41,7 +40,7 @@ func (w window) showsVerdicts(t *testing.T) {
 func (w window) keepsScrollingOfThePerson(t *testing.T) {
 	const output = `document.querySelector("#output")`
 	awaitGrowth := func() {
-		height := browse.Eval[int](w.Page, output+".scrollHeight")
+		height := w.Eval[int](output + ".scrollHeight")
 		w.Wait(fmt.Sprintf("%s.scrollHeight > %d", output, height))
 	}
 	w.answer("help; put k 0")
@@ -50,15 +49,15 @@ func (w window) keepsScrollingOfThePerson(t *testing.T) {
 	w.enter("every 200ms history k -limit 1000")
 	w.shows("#output .running:last-child", "history.*WHEN.*Cancel")
 
-	browse.Eval[any](w.Page, output+".scrollTop = 0")
+	w.Eval[any](output + ".scrollTop = 0")
 	awaitGrowth()
-	if top := browse.Eval[float64](w.Page, output+".scrollTop"); top != 0 {
+	if top := w.Eval[float64](output + ".scrollTop"); top != 0 {
 		t.Errorf("a round of `every` has scrolled the output from 0 to %v", top)
 	}
-	browse.Eval[any](w.Page, output+".scrollTop = 1e6")
+	w.Eval[any](output + ".scrollTop = 1e6")
 	awaitGrowth()
 	w.Wait("(e => e.scrollHeight - e.clientHeight - e.scrollTop < 2)(" + output + ")")
 
-	browse.Eval[any](w.Page, `document.querySelectorAll("#output .running button").forEach(cancel => cancel.click())`)
+	w.Eval[any](`document.querySelectorAll("#output .running button").forEach(cancel => cancel.click())`)
 	w.Wait(`!document.querySelector("#output .running")`)
 }

@@ -9,7 +9,6 @@ import (
 
 	"kv/node/nodetest/testsched"
 	"kv/repl/print"
-	"kv/repl/shelltest/browse"
 )
 
 // dial opens a WebSocket to the page, as a script of an origin does.
@@ -74,7 +73,7 @@ func TestPageRunsCommandWhileBusy(t *testing.T) {
 	t.Parallel()
 	w := open(t, 1)
 	w.leader(w.names, 0)
-	browse.Eval[any](w.Page, `(send => {
+	w.Eval[any](`(send => {
 		WebSocket.prototype.send = function (request) {
 			setTimeout(() => send.call(this, request), request.includes("put city") ? 6000 : 0)
 		}

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"kv/repl/shelltest/browse"
 )
 
 // The tests of this file open the site from the servers and frames that people have. It runs, or it names the cause.
@@ -68,7 +66,7 @@ func TestTabSandbox(t *testing.T) {
 	w.Type("kill n2 n3\r")
 	w.Click(`document.querySelector("#question[open] [value=yes]")`)
 	w.says("No majority: 1 of 3")
-	browse.Eval[any](w.Page, `delete Navigator.prototype.clipboard`) // as in a frame, or with plain HTTP
+	w.Eval[any](`delete Navigator.prototype.clipboard`) // as in a frame, or with plain HTTP
 	w.Click(button("#prompt", "Copy link"))
 	w.Wait(`document.activeElement.value.includes("#run=put")`)
 }
@@ -92,7 +90,7 @@ func TestTabForbidden(t *testing.T) {
 
 	t.Log("without any script, the page's own text is at its top")
 	w.Go(serve(t, withPolicy(files, "default-src 'none'")))
-	if text := browse.Eval[string](w.Page, "document.body.innerText"); !strings.HasPrefix(text, "kv has not started.") {
+	if text := w.Eval[string]("document.body.innerText"); !strings.HasPrefix(text, "kv has not started.") {
 		t.Errorf("the page begins with %.100q", text)
 	}
 

@@ -51,7 +51,7 @@ func openTab(t testing.TB, link string) window {
 // started waits until a tab shows its nodes. On a busy machine, compiling the program takes longer than one wait.
 func (w window) started() {
 	const hasEnded = `document.querySelector(".stopped") || !document.querySelector("#loading")`
-	for !browse.Eval[bool](w.Page, `Boolean(document.querySelector("#notice") && (`+hasEnded+`))`) {
+	for !w.Eval[bool](`Boolean(document.querySelector("#notice") && (` + hasEnded + `))`) {
 		time.Sleep(100 * time.Millisecond) // the tab itself gives up after a while
 	}
 	w.Wait(`!document.querySelector("#loading") && document.querySelector("[data-member]")`)
@@ -60,7 +60,7 @@ func (w window) started() {
 // answer runs a command, and returns its output.
 func (w window) answer(command string) string {
 	const run = `.then(shell => shell.run(%q)).then(job => job.text)`
-	return browse.Eval[string](w.Page, module("shell.js")+fmt.Sprintf(run, command))
+	return w.Eval[string](module("shell.js") + fmt.Sprintf(run, command))
 }
 
 // answers fails the test unless the output of a command has a text, wherever its lines are wrapped.
@@ -77,9 +77,9 @@ func (w window) ranInSimulatedTime(t testing.TB, command string) {
 	t.Helper()
 	playback, hasEnded := module("playback.js"), runsOf(command)+" > 0"
 	for range 30 {
-		now := browse.Eval[float64](w.Page, playback+".then(p => p.latest().time)")
+		now := w.Eval[float64](playback + ".then(p => p.latest().time)")
 		w.Wait(fmt.Sprintf("%s.then(p => %s || p.latest().time >= %f)", playback, hasEnded, now+1000))
-		if browse.Eval[bool](w.Page, hasEnded) {
+		if w.Eval[bool](hasEnded) {
 			return
 		}
 	}
@@ -88,7 +88,7 @@ func (w window) ranInSimulatedTime(t testing.TB, command string) {
 
 // commands returns the commands that the output shows.
 func (w window) commands() []string {
-	return browse.Eval[[]string](w.Page, `[...document.querySelectorAll("#output .job b")].map(e => e.textContent)`)
+	return w.Eval[[]string](`[...document.querySelectorAll("#output .job b")].map(e => e.textContent)`)
 }
 
 // TestTab does what people do first. It also fails if a new release of Go changes what the worker needs of
@@ -131,7 +131,7 @@ func TestTab(t *testing.T) {
 	w.Wait(`!document.querySelector("#licenses").checkVisibility()`)
 
 	t.Log("a panic")
-	browse.Eval[any](w.Page, `import("host.js").then(host => { host.request("/", { method: "no method" }) })`)
+	w.Eval[any](`import("host.js").then(host => { host.request("/", { method: "no method" }) })`)
 	w.shows(".stopped #notice", "kv has stopped.*panic: net/http: invalid method.*Start again")
 }
 
@@ -139,7 +139,7 @@ func TestTab(t *testing.T) {
 func (w window) skipLesson() {
 	const place = `document.querySelector("#lesson .place").textContent`
 	for {
-		at := browse.Eval[string](w.Page, place)
+		at := w.Eval[string](place)
 		if strings.HasSuffix(at, "done") {
 			return
 		}
@@ -151,10 +151,10 @@ func (w window) skipLesson() {
 // copyLink returns the link of the button Copy link, which must run so many commands. The button moves when a lesson
 // begins or ends, and the page shows that later than the answer of the command. So callers wait for the lesson.
 func (w window) copyLink(commands string) string {
-	browse.Eval[any](w.Page, `void (navigator.clipboard.writeText = async link => { window.copied = link })`)
+	w.Eval[any](`void (navigator.clipboard.writeText = async link => { window.copied = link })`)
 	w.Click(button("#prompt", "Copy link"))
 	w.shows("#candidates", "Copied a link that runs "+commands)
-	return browse.Eval[string](w.Page, "copied")
+	return w.Eval[string]("copied")
 }
 
 const ownLesson = "# <i>My</i> lesson\n# 100% & more.\n\n## Write: `put sum 1+1`.\nput sum 1+1\nexpect get sum == 1+1\n"
@@ -195,21 +195,21 @@ func TestTabLinks(t *testing.T) {
 	if got := w.commands(); !slices.Equal(got, want) {
 		t.Errorf("the copied link runs %q, want %q", got, want)
 	}
-	if browse.Eval[bool](w.Page, `document.querySelector("img, #lesson h2 i") !== null`) {
+	if w.Eval[bool](`document.querySelector("img, #lesson h2 i") !== null`) {
 		t.Error("a text of the link has become an element")
 	}
 
 	t.Log("whatever is typed comes back out of a link")
-	if wrong := browse.Eval[string](w.Page, module("link.js")+".then("+read(t, "testdata/links.js")+")"); wrong != "" {
+	if wrong := w.Eval[string](module("link.js") + ".then(" + read(t, "testdata/links.js") + ")"); wrong != "" {
 		t.Error(wrong)
 	}
 
 	t.Log("time stands still in a hidden tab, unless a command runs")
 	clock := module("playback.js") + ".then(p => p.latest().time)"
 	show := w.Hide()
-	before := browse.Eval[float64](w.Page, clock)
+	before := w.Eval[float64](clock)
 	time.Sleep(3 * time.Second) // three election timeouts
-	if passed := browse.Eval[float64](w.Page, clock) - before; passed > 1000 {
+	if passed := w.Eval[float64](clock) - before; passed > 1000 {
 		t.Errorf("%.0f ms have passed in a hidden tab", passed)
 	}
 	w.answers(t, "every -n 2 1s leader; put a 1", "OK")
@@ -221,7 +221,7 @@ func TestTabLinks(t *testing.T) {
 // keepsAnswersInPlace checks that the buttons of a question do not move when the shell changes its height.
 func (w window) keepsAnswersInPlace(t *testing.T) {
 	w.Wait(`document.querySelector("#question[open]")`)
-	tops := browse.Eval[[]float64](w.Page, `["16rem", "30rem", ""].map(height => {
+	tops := w.Eval[[]float64](`["16rem", "30rem", ""].map(height => {
 		document.body.style.setProperty("--shell", height)
 		return Math.round(document.querySelector("#question button").getBoundingClientRect().top)
 	})`)

@@ -221,7 +221,7 @@ func reportOf(f Failure, place string) report {
 // goes before each line. It returns the exit code.
 func (p *Printer) Error(err error, place string) int {
 	f := Describe(err)
-	if script := new(ScriptError); errors.As(err, &script) && script.Text == "" {
+	if script, ok := errors.AsType[*ScriptError](err); ok && script.Text == "" {
 		return f.ExitCode
 	}
 	if p.Format == JSON || p.Format == JSONLines {

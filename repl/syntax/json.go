@@ -62,9 +62,9 @@ func QuoteJSON(text string) (quoted string, open bool, err error) {
 func jsonLength(text string) (int, error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	err := d.Decode(new(json.RawMessage))
-	var wrong *json.SyntaxError
+	wrong, isSyntax := errors.AsType[*json.SyntaxError](err)
 	switch {
-	case errors.As(err, &wrong):
+	case isSyntax:
 		return int(wrong.Offset) - 1, err
 	case err != nil:
 		return len(text), err

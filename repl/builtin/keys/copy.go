@@ -197,7 +197,7 @@ func (t *transferring) preview(r review) any {
 	if overwritten := r.plan.Put - r.plan.Added; overwritten > 0 && !t.force {
 		verdict = &print.VerdictError{Text: "To overwrite " + words.Count(overwritten, "key") + ", add -force."}
 	}
-	return previewOf(r, t.plannedKey, verdict)
+	return r.preview(t.plannedKey, verdict)
 }
 
 func (t *transferring) plannedKey(d backup.Difference, common reviewed) plannedKey {

@@ -78,7 +78,7 @@ func (f importFile) run(ctx context.Context, env *command.Env, p *backup.Plan) (
 		isPiped: isPipe(f.Name),
 		summary: fmt.Sprintf("%s to add, %d to change,%s %d unchanged, %d skipped because of a lease.",
 			words.Count(p.Added, "key"), p.Put-p.Added, deletions, p.Same, p.Leased),
-		preview: func(r review) any { return previewOf(r, additionOf, nil) },
+		preview: func(r review) any { return r.preview(additionOf, nil) },
 		answer:  func(r backup.Result) any { return importedOf(p, r) },
 	}
 	replacesAll := p.Delete > 0 && p.Same == 0 && p.Put == p.Added

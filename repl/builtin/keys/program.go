@@ -99,8 +99,8 @@ func (p *program) check(env *command.Env) error {
 func (p *program) run(ctx context.Context, env *command.Env, how command.Program) (code int, err error) {
 	how.Line, how.Args = p.line, p.args
 	code, err = env.Program(ctx, how)
-	var failed *fs.PathError
-	if p.args == nil || !errors.As(err, &failed) {
+	failed, isOfPath := errors.AsType[*fs.PathError](err)
+	if p.args == nil || !isOfPath {
 		return code, err
 	}
 	code = exitNotExecutable
@@ -125,7 +125,7 @@ func (p *program) runForEach(ctx context.Context, env *command.Env, events print
 			continue
 		}
 		code, err := p.runFor(ctx, env, e)
-		if failed := new(print.ScriptError); errors.As(err, &failed) {
+		if failed, ok := errors.AsType[*print.ScriptError](err); ok {
 			failed.Text += fmt.Sprintf("; to continue with this change, add -from-rev %d", e.Revision)
 			return failed
 		}

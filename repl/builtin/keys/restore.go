@@ -170,7 +170,7 @@ func restoreRun(env *command.Env, flags planFlags, p *backup.Plan, verb, source 
 		written: []client.Range{p.Keys}, reviewed: []client.Range{p.Keys},
 		summary: fmt.Sprintf("%s %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
 			source, words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased),
-		preview: func(r review) any { return previewOf(r, differenceOf, nil) },
+		preview: func(r review) any { return r.preview(differenceOf, nil) },
 		answer:  func(r backup.Result) any { return restoredOf(p, r) },
 	}
 }

@@ -78,9 +78,9 @@ func (p preview[T]) View() any {
 	})
 }
 
-// previewOf yields an element for each change, and then the verdict if there is one. It closes the plan.
-func previewOf[T interface{ divergences() []divergence }](
-	r review, element func(backup.Difference, reviewed) T, verdict error,
+// preview yields an element for each change, and then the verdict if there is one. It closes the plan.
+func (r review) preview[T interface{ divergences() []divergence }](
+	element func(backup.Difference, reviewed) T, verdict error,
 ) preview[T] {
 	return func(yield func(T, error) bool) {
 		defer r.plan.Close() // an error concerns a temporary file that was deleted already

@@ -77,7 +77,7 @@ func (p *Page) Reload() {
 }
 
 // Eval returns the value of a JavaScript expression. It waits for a promise.
-func Eval[T any](p *Page, expression string) (value T) {
+func (p *Page) Eval[T any](expression string) (value T) {
 	p.t.Helper()
 	text, err := p.driver.eval(expression)
 	if err != nil {
@@ -108,7 +108,7 @@ func (p *Page) describe() string {
 func (p *Page) Wait(condition string) {
 	p.t.Helper()
 	isTrue := "Promise.resolve(" + condition + ").then(Boolean)"
-	for deadline := time.Now().Add(30 * time.Second); !Eval[bool](p, isTrue); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(30 * time.Second); !p.Eval[bool](isTrue); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			p.t.Fatalf("this stays false: %s\n%s", condition, p.describe())
 		}
@@ -119,7 +119,7 @@ func (p *Page) Wait(condition string) {
 func (p *Page) AwaitNone(expression string) []string {
 	p.t.Helper()
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(100 * time.Millisecond) {
-		found := Eval[[]string](p, expression)
+		found := p.Eval[[]string](expression)
 		if len(found) == 0 || time.Now().After(deadline) {
 			return found
 		}
@@ -152,7 +152,7 @@ const noteMiss = `(element => addEventListener("click", ({ target }) => {
 func (p *Page) Click(element string) {
 	p.t.Helper()
 	p.Wait(standsStill + "(() => " + element + ")")
-	at := Eval[[2]float64](p, "("+noteMiss+"("+element+"), window.middleToClick)")
+	at := p.Eval[[2]float64]("(" + noteMiss + "(" + element + "), window.middleToClick)")
 	must(p.t, p.driver.drag(at, at))
 }
 
@@ -166,7 +166,7 @@ func (p *Page) Drag(x1, y1, x2, y2 float64) {
 func (p *Page) Resize(width, height int64, dark bool) {
 	p.t.Helper()
 	must(p.t, p.driver.resize(width, height, dark))
-	Eval[any](p, "new Promise(drawn => setTimeout(requestAnimationFrame, 150, () => requestAnimationFrame(drawn)))")
+	p.Eval[any]("new Promise(drawn => setTimeout(requestAnimationFrame, 150, () => requestAnimationFrame(drawn)))")
 }
 
 // Type presses the keys of a text, in the element that has the focus. Package kb of chromedp has the special keys.
@@ -188,7 +188,7 @@ func Look[T any](t *testing.T, page []byte, expression string) T {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "page.html")
 	must(t, os.WriteFile(file, page, 0o600))
-	return Eval[T](Open(t, "file://"+file), expression)
+	return Open(t, "file://"+file).Eval[T](expression)
 }
 
 // installed returns the path of the first of some programs that is installed. Without one, the test is skipped, unless

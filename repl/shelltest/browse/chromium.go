@@ -44,42 +44,42 @@ func startChromium(t testing.TB) chromium {
 }
 
 // get returns the result of an action.
-func get[T any](c chromium, action chromedp.Action[T]) (T, error) {
+func (c chromium) get[T any](action chromedp.Action[T]) (T, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, patience)
 	defer cancel()
 	return chromedp.Run(ctx, action)
 }
 
-func do[T any](c chromium, action chromedp.Action[T]) error {
-	_, err := get(c, action)
+func (c chromium) do[T any](action chromedp.Action[T]) error {
+	_, err := c.get(action)
 	return err
 }
 
 // send sends a command of the DevTools protocol to the page.
-func send[P, R any](c chromium, command cdp.Command[P, R], params P) error {
-	return do(c, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+func (c chromium) send[P, R any](command cdp.Command[P, R], params P) error {
+	return c.do(chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, command, params)
 		return err
 	}))
 }
 
-func (c chromium) navigate(url string) error   { return do(c, chromedp.Navigate(url)) }
-func (c chromium) reload() error               { return do(c, chromedp.Reload()) }
-func (c chromium) press(keys string) error     { return do(c, chromedp.KeyEvent(keys)) }
-func (c chromium) screenshot() ([]byte, error) { return get(c, chromedp.CaptureScreenshot()) }
+func (c chromium) navigate(url string) error   { return c.do(chromedp.Navigate(url)) }
+func (c chromium) reload() error               { return c.do(chromedp.Reload()) }
+func (c chromium) press(keys string) error     { return c.do(chromedp.KeyEvent(keys)) }
+func (c chromium) screenshot() ([]byte, error) { return c.get(chromedp.CaptureScreenshot()) }
 
 func (c chromium) eval(expression string) (json.RawMessage, error) {
-	return get(c, chromedp.Evaluate[[]byte](expression, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
+	return c.get(chromedp.Evaluate[[]byte](expression, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
 }
 
 func (c chromium) drag(from, to [2]float64) error {
 	if from == to {
-		return do(c, chromedp.MouseClickXY(from[0], from[1]))
+		return c.do(chromedp.MouseClickXY(from[0], from[1]))
 	}
 	return errors.Join(
-		do(c, chromedp.MouseEvent("mousePressed", from[0], from[1], chromedp.ButtonLeft)),
-		do(c, chromedp.MouseEvent("mouseMoved", to[0], to[1], chromedp.ButtonLeft)),
-		do(c, chromedp.MouseEvent("mouseReleased", to[0], to[1], chromedp.ButtonLeft)))
+		c.do(chromedp.MouseEvent("mousePressed", from[0], from[1], chromedp.ButtonLeft)),
+		c.do(chromedp.MouseEvent("mouseMoved", to[0], to[1], chromedp.ButtonLeft)),
+		c.do(chromedp.MouseEvent("mouseReleased", to[0], to[1], chromedp.ButtonLeft)))
 }
 
 func (c chromium) resize(width, height int64, dark bool) error {
@@ -88,5 +88,5 @@ func (c chromium) resize(width, height int64, dark bool) error {
 		scheme.Value = "dark"
 	}
 	media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{scheme}}
-	return errors.Join(do(c, chromedp.EmulateViewport(width, height)), send(c, emulation.SetEmulatedMedia, media))
+	return errors.Join(c.do(chromedp.EmulateViewport(width, height)), c.send(emulation.SetEmulatedMedia, media))
 }

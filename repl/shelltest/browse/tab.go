@@ -22,13 +22,13 @@ func (p *Page) devTools() chromium {
 }
 
 // call sends a command of the DevTools protocol to the page.
-func call[P, R any](p *Page, command cdp.Command[P, R], params P) {
+func (p *Page) call[P, R any](command cdp.Command[P, R], params P) {
 	p.t.Helper()
-	must(p.t, send(p.devTools(), command, params))
+	must(p.t, p.devTools().send(command, params))
 }
 
 // callBrowser sends a command of the DevTools protocol to the browser.
-func callBrowser[P, R any](p *Page, command cdp.Command[P, R], params P) R {
+func (p *Page) callBrowser[P, R any](command cdp.Command[P, R], params P) R {
 	p.t.Helper()
 	ctx := p.devTools().ctx
 	result, err := cdp.Call(ctx, chromedp.FromContext(ctx).Browser, command, params)
@@ -39,16 +39,16 @@ func callBrowser[P, R any](p *Page, command cdp.Command[P, R], params P) R {
 // Prepare runs a script at the start of each page that is loaded from now on.
 func (p *Page) Prepare(script string) {
 	p.t.Helper()
-	call(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+	p.call(page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
 }
 
 // Hide opens another tab in front of the page, until show is called.
 func (p *Page) Hide() (show func()) {
 	p.t.Helper()
-	callBrowser(p, target.CreateTarget, target.CreateTargetParams{URL: "about:blank"})
+	p.callBrowser(target.CreateTarget, target.CreateTargetParams{URL: "about:blank"})
 	p.Wait("document.hidden")
 	return func() {
-		call(p, page.BringToFront, cdp.Empty{})
+		p.call(page.BringToFront, cdp.Empty{})
 		p.Wait("!document.hidden")
 	}
 }
@@ -64,7 +64,7 @@ type Process struct {
 // Processes returns the processes that run or paint pages.
 func (p *Page) Processes() (all []Process) {
 	p.t.Helper()
-	for _, info := range callBrowser(p, systeminfo.GetProcessInfo, cdp.Empty{}).ProcessInfo {
+	for _, info := range p.callBrowser(systeminfo.GetProcessInfo, cdp.Empty{}).ProcessInfo {
 		if kind := strings.ToLower(info.Type); kind == "renderer" || kind == "gpu" {
 			cpu := time.Duration(info.CPUTime * float64(time.Second))
 			all = append(all, Process{int(info.ID), cpu, kind == "renderer"})

@@ -27,7 +27,7 @@ func failing(t *testing.T, prepare string) func(line string) string {
 	c := s.Env.Client.Clone(client.WithTimeout(2 * time.Second))
 	t.Cleanup(func() { c.Close() })
 	s.Env.Client = c
-	lab.MotionOf(s.Env).SetImpatient(true)
+	lab.MotionOf(s.Env).KeepUsualTimeout(true)
 	return func(line string) string {
 		t.Helper()
 		out.Reset()

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// answerWait bounds the wait for one answer of a member, and patientWait does so for Examine.
-	answerWait, patientWait = time.Second, 2 * time.Second
+	// answerWait bounds the wait for one answer of a member, and examineWait does so for Examine.
+	answerWait, examineWait = time.Second, 2 * time.Second
 	// lastChance is how long a member that the leader does not reach still gets to answer this client.
 	lastChance = 250 * time.Millisecond
 	// A leader counts a member as reachable for a second after their last contact. Look waits up to verdictWait until
@@ -77,7 +77,7 @@ func (l *Lookout) Follow(ctx context.Context, env *command.Env, found func(Facts
 // request does, and then for each member, even for one that is known to be down. again asks those that have answered
 // once more. An error means that no member has listed the others.
 func (l *Lookout) Examine(ctx context.Context, env *command.Env) (f Facts, again func() Facts, err error) {
-	s := &survey{env: env, patient: true, listing: listing{askedAt: time.Now()}}
+	s := &survey{env: env, waitsForAll: true, listing: listing{askedAt: time.Now()}}
 	s.list, err = env.Client.Members(ctx)
 	if err != nil {
 		return Facts{}, nil, err

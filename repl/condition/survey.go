@@ -13,13 +13,13 @@ import (
 
 // survey is one look at a cluster.
 type survey struct {
-	env     *command.Env
-	hurried bool        // see Glance
-	patient bool        // see Examine
-	found   func(Facts) // see Follow; may be nil
-	before  *Condition  // see Facts.Before
-	faults  Faults
-	asked   time.Time // by then, each member had answered or failed to
+	env         *command.Env
+	hurried     bool        // see Glance
+	waitsForAll bool        // see Examine
+	found       func(Facts) // see Follow; may be nil
+	before      *Condition  // see Facts.Before
+	faults      Faults
+	asked       time.Time // by then, each member had answered or failed to
 	// members is the newest list. Only if it has come during this look, it may be FromLeader.
 	members client.Membership
 	listing // the last one
@@ -46,7 +46,7 @@ func (s *survey) askAll(ctx context.Context, earlier client.Membership) Facts {
 	defer cancel()
 	s.members, s.own = withoutView(earlier), make(map[string]command.Answer[client.Status])
 	s.faults = FaultsOf(s.env.Playground)
-	if s.patient {
+	if s.waitsForAll {
 		s.adoptList()
 	}
 	if s.hurried && earlier.FromLeader {
@@ -104,8 +104,8 @@ func (s *survey) askAgain(ctx context.Context) Facts {
 
 // bound returns the context for one request.
 func (s *survey) bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	if s.patient {
-		return context.WithTimeout(ctx, patientWait)
+	if s.waitsForAll {
+		return context.WithTimeout(ctx, examineWait)
 	}
 	return context.WithTimeout(ctx, answerWait)
 }
@@ -172,20 +172,20 @@ func (s *survey) askStatuses(ctx context.Context) {
 	defer cancel()
 	answers, open := make(chan command.Answer[client.Status], len(s.members.Members)), 0
 	for _, name := range s.members.Names() {
-		if _, asked := s.own[name]; asked || (s.faults.Stop(name) && !s.patient) {
+		if _, asked := s.own[name]; asked || (s.faults.Stop(name) && !s.waitsForAll) {
 			continue
 		}
 		open++
 		go func() {
 			status, err := s.env.Client.Status(asking, name)
-			if err != nil && asking.Err() != nil && !IsUnready(err) && !s.patient {
+			if err != nil && asking.Err() != nil && !IsUnready(err) && !s.waitsForAll {
 				err = client.ErrTimeout
 			}
 			answers <- command.Answer[client.Status]{Member: name, Value: status, Err: err}
 		}()
 	}
 	for ; open > 0; open-- {
-		if (s.onlyLostAreOpen() && !s.patient) || (s.hurried && s.members.FromLeader) {
+		if (s.onlyLostAreOpen() && !s.waitsForAll) || (s.hurried && s.members.FromLeader) {
 			defer time.AfterFunc(lastChance, cancel).Stop()
 		}
 		a := <-answers

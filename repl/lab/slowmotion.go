@@ -22,8 +22,8 @@ import (
 const (
 	// lookEvery bounds the time until routine messages pass a link that was repaired.
 	lookEvery = 100 * time.Millisecond
-	// patience is the timeout of a call that begins in slow motion.
-	patience = 10 * time.Minute
+	// slowTimeout is the timeout of a call that begins in slow motion.
+	slowTimeout = 10 * time.Minute
 	// remembered is the number of recent messages of which Motion knows whether they were routine.
 	remembered = 1024
 )
@@ -34,15 +34,15 @@ type Motion struct {
 	cancel   context.CancelFunc // guarded by changing; ends them; nil before the first Start
 	running  sync.WaitGroup
 
-	mu        sync.Mutex          // guards all below
-	cluster   *playground.Cluster // nil while there is no slow motion
-	pace      time.Duration
-	routine   [remembered]uint64   // the IDs of routine messages, each at ID % remembered
-	lastNews  time.Time            // when a message that is not routine was last delivered or lost
-	campaigns map[string]time.Time // when each node last asked for votes
-	patient   *client.Client       // nil until it is needed
-	original  *client.Client       // of which patient is a clone
-	impatient bool                 // see SetImpatient
+	mu           sync.Mutex          // guards all below
+	cluster      *playground.Cluster // nil while there is no slow motion
+	pace         time.Duration
+	routine      [remembered]uint64   // the IDs of routine messages, each at ID % remembered
+	lastNews     time.Time            // when a message that is not routine was last delivered or lost
+	campaigns    map[string]time.Time // when each node last asked for votes
+	slowClient   *client.Client       // nil until it is needed
+	original     *client.Client       // of which slowClient is a clone
+	usualTimeout bool                 // see KeepUsualTimeout
 }
 
 var (
@@ -106,17 +106,17 @@ func (m *Motion) Close() {
 	m.Stop()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.patient != nil {
-		_ = m.patient.Close() // it returns nil
+	if m.slowClient != nil {
+		_ = m.slowClient.Close() // it returns nil
 	}
-	m.patient = nil
+	m.slowClient = nil
 }
 
 // Original returns the client for which Client has returned c.
 func (m *Motion) Original(c *client.Client) *client.Client {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if c == m.patient {
+	if c == m.slowClient {
 		return m.original
 	}
 	return c
@@ -157,21 +157,21 @@ func (m *Motion) Client(c *client.Client) *client.Client {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.impatient {
+	if m.usualTimeout {
 		return c
 	}
-	if m.patient == nil {
-		m.patient, m.original = c.Clone(client.WithTimeout(patience)), c
+	if m.slowClient == nil {
+		m.slowClient, m.original = c.Clone(client.WithTimeout(slowTimeout)), c
 	}
-	return m.patient
+	return m.slowClient
 }
 
-// SetImpatient chooses whether commands keep their usual timeout in slow motion. A person at a terminal can deliver the
-// messages of a write only after its command has given up.
-func (m *Motion) SetImpatient(impatient bool) {
+// KeepUsualTimeout chooses whether commands keep their usual timeout in slow motion. A person at a terminal can
+// deliver the messages of a write only after its command has given up.
+func (m *Motion) KeepUsualTimeout(usualTimeout bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.impatient = impatient
+	m.usualTimeout = usualTimeout
 }
 
 // watch lets routine messages pass, until ctx ends or no link is held any more.

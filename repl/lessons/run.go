@@ -65,7 +65,7 @@ func (r *run) send(ctx context.Context, env *command.Env, event judge.Event) err
 func (r *run) close() {
 	r.cancel()
 	<-r.ended
-	lab.MotionOf(r.env).SetImpatient(false)
+	lab.MotionOf(r.env).KeepUsualTimeout(false)
 }
 
 // publish makes a state the one that all goroutines see, and updates the two things that follow from it.
@@ -74,7 +74,7 @@ func (r *run) publish(state judge.State) {
 	if visit.End && (old == nil || !old.Current().End) {
 		r.left.Store(new(r.env.Playground.Names()))
 	}
-	lab.MotionOf(r.env).SetImpatient(visit.NeedsTimeouts())
+	lab.MotionOf(r.env).KeepUsualTimeout(visit.NeedsTimeouts())
 	r.state.Store(&state)
 }
 

@@ -28,7 +28,7 @@ type Console struct {
 	holding    bool       // ordinary events wait for the greeting
 	held       []entry
 	warned     []string // the first warnings of the start; nil after the greeting
-	retold     []string // see retell
+	simplified []string // the texts that simplify has returned
 	hidesAudit bool
 	refusals   refusals
 	day        string // of the newest entry that was shown
@@ -85,7 +85,7 @@ func (c *Console) HideAudit() (restore func()) {
 func (c *Console) add(e entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e, isNews := c.retell(e)
+	e, isNews := c.simplify(e)
 	if !isNews {
 		return
 	}

@@ -40,17 +40,18 @@ func aboutCaller(name string) string {
 	return "The call came from " + name + ". If you have started over, stop the old " + name + ". "
 }
 
-// retell returns an entry as the person gets it, and whether it is news. The caller holds c.mu.
-func (c *Console) retell(e entry) (_ entry, isNews bool) {
+// simplify puts an entry about two clusters into plain words, and returns any other entry as it is. isNews is false
+// if the person has been told the same already. The caller holds c.mu.
+func (c *Console) simplify(e entry) (_ entry, isNews bool) {
 	text := e.aboutTwoClusters()
 	switch {
 	case e.has("join") && e.has("cluster-id"): // `kv node` follows it with a warning of its own
 		return e, false
 	case text == "":
 		return e, true
-	case slices.Contains(c.retold, text):
+	case slices.Contains(c.simplified, text):
 		return e, false
 	}
-	c.retold = append(c.retold, text)
+	c.simplified = append(c.simplified, text)
 	return entry{time: e.time, level: e.level, message: text}, true
 }

@@ -54,8 +54,8 @@ func TestNewsAfterCommands(t *testing.T) {
 		} {
 			if c.onPage {
 				s.Env.Serve(t.Context(),
-					command.Guest{Out: io.Discard, Audience: command.OnPage, Person: &transcript.Person{Hears: s.Env.Above}},
-					c.line)
+					command.Guest{Out: io.Discard, Audience: command.OnPage,
+						Person: &transcript.Person{Hears: s.Env.Above}}, c.line)
 			} else {
 				ran := p.news.running()
 				s.Run(t.Context(), c.line)

@@ -78,6 +78,21 @@ var pure = map[string][]string{
 	"kv/repl/syntax": {"kv/internal/words"},
 }
 
+// independent says what a package must not need, not even through other packages.
+var independent = []struct {
+	packages, of []string
+	reason       string
+}{
+	{[]string{"kv/repl/print", "kv/repl/state", "kv/cmd/kv/internal/profile"},
+		[]string{"kv/node/...", "kv/repl/command", "kv/repl/job"},
+		"answers and settings need no server and run nothing"},
+	{[]string{"kv/repl/command", "kv/repl/script"}, []string{"kv/repl/lab", "kv/repl/lessons/..."},
+		"the interpreter does not know the classroom"},
+	{[]string{"kv/repl/builtin/..."},
+		[]string{"kv/repl/lessons", "kv/repl/lessons/lessonfile", "kv/repl/lessons/judge"},
+		"`arrange` shares only package fresh with the lessons"},
+}
+
 type goPackage struct {
 	ImportPath, Doc                        string
 	Dir                                    string
@@ -119,6 +134,18 @@ func TestLayout(t *testing.T) {
 		for _, path := range p.Imports {
 			if reason := forbidden(p.ImportPath, path); reason != "" {
 				t.Errorf("%s may not import %s: %s", p.ImportPath, path, reason)
+			}
+		}
+	}
+}
+
+func TestIndependentPackages(t *testing.T) {
+	t.Parallel()
+	for _, p := range packages(t) {
+		for _, rule := range independent {
+			i := slices.IndexFunc(p.Deps, func(path string) bool { return within(path, rule.of...) })
+			if i >= 0 && within(p.ImportPath, rule.packages...) {
+				t.Errorf("%s may not depend on %s: %s", p.ImportPath, p.Deps[i], rule.reason)
 			}
 		}
 	}

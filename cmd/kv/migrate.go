@@ -65,9 +65,11 @@ func migrationError(r backup.Migrated, err error) error {
 	case errors.Is(err, backup.ErrTargetInUse):
 		return fmt.Errorf("%w; migrate needs a new cluster, as from `kv node -bootstrap` on an empty directory", err)
 	case errors.Is(err, backup.ErrSourceChanged):
-		return &print.PartialError{Err: err, Done: "Do not use the copy yet. Stop the programs that write to etcd, and run the command again."}
+		return &print.PartialError{Err: err,
+			Done: "Do not use the copy yet. Stop the programs that write to etcd, and run the command again."}
 	case r.Started && print.IsLasting(err):
-		return &print.PartialError{Err: err, Done: "Do not use the copy yet. Once the cause is removed, the same command finishes it. " + print.Describe(err).Advice}
+		return &print.PartialError{Err: err, Done: "Do not use the copy yet. " +
+			"Once the cause is removed, the same command finishes it. " + print.Describe(err).Advice}
 	case err != nil && r.Started:
 		return &print.PartialError{Err: err, Done: "Do not use the copy yet. Run the command again to finish it."}
 	}

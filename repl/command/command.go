@@ -72,8 +72,8 @@ type Command struct {
 	// nil. named is the command whose name the arguments begin with, unless that is quoted; nil for none. instead is a
 	// line to show after the text, or "". With Overwrites, Remark only adds a sentence to that refusal.
 	Remark func(env *Env, args []string, named *Command) (text, instead string)
-	// CheckRest returns an error if the text after a `;`, a `|` or a line end looks like more arguments, which the shell
-	// has cut off; may be nil. `arrange` has it, because courses print `;` and `|` between logs.
+	// CheckRest returns an error if the text after a `;`, a `|` or a line end looks like more arguments, which the
+	// shell has cut off; may be nil. `arrange` has it, because courses print `;` and `|` between logs.
 	CheckRest func(rest string) error
 
 	// The next five fields matter only if the command is given as the arguments of kv.

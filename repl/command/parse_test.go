@@ -51,7 +51,8 @@ func TestParse(t *testing.T) {
 		if got != want {
 			t.Errorf("%q: %s, want %s", line, got, want)
 		}
-		if usage := new(print.UsageError); err != nil && !errors.Is(err, flag.ErrHelp) && (!errors.As(err, &usage) || usage.Command != put) {
+		usage, isUsage := errors.AsType[*print.UsageError](err)
+		if err != nil && !errors.Is(err, flag.ErrHelp) && (!isUsage || usage.Command != put) {
 			t.Errorf("%q: %v is no usage error of put", line, err)
 		}
 	}

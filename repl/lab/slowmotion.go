@@ -149,8 +149,8 @@ func (m *Motion) Observe(ctx context.Context, c *session.Command) context.Contex
 	return ctx
 }
 
-// Client returns the client for a command that begins now: c, or in slow motion a clone that waits for slow messages. It
-// does not retry early either, which would put a write into the log again.
+// Client returns the client for a command that begins now: c, or in slow motion a clone that waits for slow messages.
+// It does not retry early either, which would put a write into the log again.
 func (m *Motion) Client(c *client.Client) *client.Client {
 	if _, on := m.Pace(); !on {
 		return c

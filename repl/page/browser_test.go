@@ -145,7 +145,8 @@ func member(name string) string {
 func (w window) cutOff(name string) {
 	var x, y [2]float64
 	for i, other := range w.others(name) {
-		at := w.Eval[[2]float64](fmt.Sprintf(`(({x, y, width, height}) => [x + width / 2, y + height / 2])(%s.getBoundingClientRect())`, link(name, other)))
+		const middle = `(({x, y, width, height}) => [x + width / 2, y + height / 2])(%s.getBoundingClientRect())`
+		at := w.Eval[[2]float64](fmt.Sprintf(middle, link(name, other)))
 		x[i], y[i] = at[0], at[1]
 	}
 	dx, dy := (x[1]-x[0])/3, (y[1]-y[0])/3

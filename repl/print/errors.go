@@ -86,8 +86,8 @@ func Describe(err error) Failure {
 	case errors.As(err, &parse):
 		return Failure{Error: parse.Error(), ExitCode: ExitUsage}
 	case errors.As(err, &verdict):
-		return Failure{Error: verdict.Text, ExitCode: [...]int{Unmet: ExitFailed, Absent: ExitNotFound, Violated: ExitViolated,
-			Undecided: ExitNoAnswer, Unavailable: ExitNoQuorum}[verdict.Kind]}
+		return Failure{Error: verdict.Text, ExitCode: [...]int{Unmet: ExitFailed, Absent: ExitNotFound,
+			Violated: ExitViolated, Undecided: ExitNoAnswer, Unavailable: ExitNoQuorum}[verdict.Kind]}
 	}
 	var known *kverr.Error
 	if !errors.As(err, &known) && !isContext(err) {

@@ -34,7 +34,8 @@ func (s *Session) waitingScreen() *print.Printer {
 	switch {
 	case s.Env.Audience == command.OnPage:
 		return s.Out
-	case s.Env.Audience.Interactive() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
+	case s.Env.Audience.Interactive() && s.Err.Terminal,
+		s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
 		return s.Err
 	}
 	return nil

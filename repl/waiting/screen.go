@@ -117,7 +117,8 @@ func (s *screen) clear() {
 	rows, width := 0, s.out.Width()
 	for row := range strings.SplitSeq(s.shown, "\n") {
 		rows++
-		if width > 0 && s.env.Audience != command.OnPage { // a word may be wider than the terminal, and that may have shrunk
+		// A word may be wider than the terminal, and the terminal may have shrunk.
+		if width > 0 && s.env.Audience != command.OnPage {
 			rows += max(print.Width(row)-1, 0) / width
 		}
 	}

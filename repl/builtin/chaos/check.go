@@ -42,7 +42,8 @@ var checkCommand = &command.Command{
 			}
 			r := run()
 			if r.Operations == 0 {
-				return nil, &print.VerdictError{Kind: print.Undecided, Text: "There is nothing to check yet: read and write keys, or run `load 500`."}
+				return nil, &print.VerdictError{Kind: print.Undecided,
+					Text: "There is nothing to check yet: read and write keys, or run `load 500`."}
 			}
 			if err := drawPage(env, *file, r); err != nil {
 				return nil, err

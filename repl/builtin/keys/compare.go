@@ -118,7 +118,8 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 			if different == 0 {
 				env.Progress("")
 			} else if different == limit {
-				yield(divergence{}, &print.VerdictError{Text: fmt.Sprintf("More than %s. `-limit 0` shows all.", differ(limit))})
+				text := fmt.Sprintf("More than %s. `-limit 0` shows all.", differ(limit))
+				yield(divergence{}, &print.VerdictError{Text: text})
 				return
 			}
 			different++

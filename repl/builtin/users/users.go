@@ -85,7 +85,8 @@ var add = &command.Command{
 					"or with CN=%[1]s if the members run with -tls-cn-users"
 				return changedUser{t.User, "added", grantsOf(*grants), fmt.Sprintf(text, t.User)}, nil
 			case err != nil && added:
-				return nil, &print.PartialError{Err: err, Done: "The user was added, but has no credentials yet: see `help token`."}
+				return nil, &print.PartialError{Err: err,
+					Done: "The user was added, but has no credentials yet: see `help token`."}
 			}
 			return answer, err
 		}

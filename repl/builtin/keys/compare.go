@@ -135,7 +135,8 @@ func (c comparison) all(ctx context.Context, env *command.Env, limit int) iter.S
 		case compared == 0 && (c.then == 0 || !c.prefix):
 			yield(divergence{}, notFound(ctx, env, c.from, c.prefix))
 		case different > 0:
-			text := fmt.Sprintf("%s: %d added, %d changed, %d deleted.", differ(different), kinds[keyAdded], kinds[keyChanged], kinds[keyDeleted])
+			text := fmt.Sprintf("%s: %d added, %d changed, %d deleted.",
+				differ(different), kinds[keyAdded], kinds[keyChanged], kinds[keyDeleted])
 			yield(divergence{}, &print.VerdictError{Text: text})
 		case env.Screen:
 			env.Note("No differences in %s at revision %d.", words.Count(compared, "key"), c.now)
@@ -271,7 +272,8 @@ func (d divergence) changes() (lines []string) {
 		lines = append(lines, print.Dim(fmt.Sprintf("@@ %s, then %s @@", from, to)))
 	}
 	if from, to := d.From.Value, d.To.Value; d.Diff == "" && !bytes.Equal(from, to) {
-		lines = append(lines, print.Dim(fmt.Sprintf("@@ binary: %s, then %s @@", print.Size(len(from)), print.Size(len(to)))))
+		sizes := fmt.Sprintf("@@ binary: %s, then %s @@", print.Size(len(from)), print.Size(len(to)))
+		lines = append(lines, print.Dim(sizes))
 		lines = append(lines, diffLine("-"+fromDifference(from, to)), diffLine("+"+fromDifference(to, from)))
 	}
 	for line := range strings.Lines(strings.TrimPrefix(d.Diff, "@@ -1 +1 @@\n")) {

@@ -118,7 +118,7 @@ func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []Watch
 func (w *Watch) open() error {
 	w.req.StartRevision = w.assembly.start()
 	local := w.req.StartRevision != 0 || w.req.Consistency == kvv1.Consistency_CONSISTENCY_STALE
-	o := route.Options{At: w.at, Local: local, Attempt: min(firstMessageTimeout, w.client.cfg.Timeout)}
+	o := route.Options{At: w.at, Local: local, AttemptTimeout: min(firstMessageTimeout, w.client.cfg.Timeout)}
 	o.Resumes, o.Cluster = w.stream != nil, w.ClusterID
 	s, err := w.client.router.Open[kvv1.WatchResponse](w.ctx, o, kvv1.KV_Watch_FullMethodName, w.req)
 	if err != nil {

@@ -21,18 +21,18 @@ type attempts struct {
 	reply reply        // the latest one, for the state judging
 	err   *kverr.Error // why the request has failed; nil until the state failed
 
-	tried   []string // in this round
-	useful  bool     // an address of this round may serve the request soon
-	repeats []repeat // in this round; see tryAgain
-	// refusal has ended this round early: a member has asked for a pause. It is nil if none has.
-	refusal *kverr.Error
+	tried         []string // in this round
+	worthRetrying bool     // an address of this round may serve the request soon
+	repeats       []repeat // in this round; see tryAgain
+	// askedToPause is the error by which a member has asked for a pause, which ends the round early; nil for none.
+	askedToPause *kverr.Error
 
-	failures   []failure    // one for each address, in the order of the first attempts
-	best       *kverr.Error // the last error that came from a member
-	unknown    bool         // an attempt may have been successful
-	since      time.Time    // when the first round ended in which no member was reached
-	otherSince time.Time    // see replaced
-	waits      *backoff.ExponentialBackOff
+	failures         []failure    // one for each address, in the order of the first attempts
+	best             *kverr.Error // the last error that came from a member
+	mayHaveSucceeded bool         // the outcome of an attempt is unknown
+	since            time.Time    // when the first round ended in which no member was reached
+	otherSince       time.Time    // see replaced
+	waits            *backoff.ExponentialBackOff
 
 	fullAnswers int // see afterFullMember
 }
@@ -53,7 +53,9 @@ func (a *attempts) left(addresses []string) []string {
 }
 
 // restart begins another round.
-func (a *attempts) restart() { a.tried, a.useful, a.repeats, a.refusal = a.tried[:0], false, nil, nil }
+func (a *attempts) restart() {
+	a.tried, a.worthRetrying, a.repeats, a.askedToPause = a.tried[:0], false, nil, nil
+}
 
 // pause returns how long to wait before the next round: from 10 ms to 250 ms, with jitter, because
 // all clients of a lost leader come back at the same time.
@@ -75,11 +77,11 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	} else {
 		a.failures = append(a.failures, failure{address, e})
 	}
-	a.useful = a.useful || next != skipAddress
+	a.worthRetrying = a.worthRetrying || next != skipAddress
 	if next == backOff || next == renewSession {
-		a.refusal = e
+		a.askedToPause = e
 	}
-	a.unknown = a.unknown || e.Outcome != kverr.NotDone
+	a.mayHaveSucceeded = a.mayHaveSucceeded || e.Outcome != kverr.NotDone
 	// An empty node knows less about the cluster than a member that has answered at another address.
 	isBest := func(f failure) bool { return f.err == a.best }
 	knowsLess := e.Is(kverr.ErrWaiting) && slices.ContainsFunc(a.failures, isBest) && !isCutShort(a.best)
@@ -93,7 +95,7 @@ func (a *attempts) actionAfter(q *request, e *kverr.Error) action {
 	if q.transfersLeadership {
 		a.noteFailedTransfer(e)
 	}
-	if q.Attempt > 0 && errors.Is(e, kverr.ErrOverloaded) {
+	if q.AttemptTimeout > 0 && errors.Is(e, kverr.ErrOverloaded) {
 		return a.afterFullMember(q.Resumes)
 	}
 	return decide(q.Kind, e)
@@ -103,9 +105,9 @@ func (a *attempts) actionAfter(q *request, e *kverr.Error) action {
 func (a *attempts) noteFailedTransfer(e *kverr.Error) {
 	switch {
 	case e.Is(kverr.ErrTransferring): // the leader says "not done" only so that the client tries again
-		a.unknown = true
+		a.mayHaveSucceeded = true
 	case e.Is(kverr.ErrNodeUnreachable): // the leader says "unknown" if any of its requests may have arrived
-		a.unknown = false
+		a.mayHaveSucceeded = false
 	}
 }
 
@@ -152,7 +154,7 @@ func (a *attempts) sum() *kverr.Error {
 		return a.unreachable("cannot reach " + a.list(nil))
 	case a.best == nil:
 		return a.unreachable(kverr.ErrUnreachable.Text + ": " + a.list(nil))
-	case one && !a.useful:
+	case one && !a.worthRetrying:
 		return a.best.Withf("%s", a.list(nil))
 	case !slices.ContainsFunc(a.failures, failure.isAboutAddress):
 		return a.best
@@ -272,7 +274,7 @@ func (a *attempts) outOfTime(q *request, last failure, next action, err error) *
 // outcome returns the last error e as that of the request. If an earlier attempt may have been
 // successful, it proves nothing that the last one was not.
 func (a *attempts) outcome(e *kverr.Error) *kverr.Error {
-	if !a.unknown || e.Outcome != kverr.NotDone || requestid.IsResult(e) {
+	if !a.mayHaveSucceeded || e.Outcome != kverr.NotDone || requestid.IsResult(e) {
 		return e
 	}
 	return e.Withf("an earlier attempt may have succeeded; the last one failed: %s", e.Text).WithOutcome(kverr.Unknown)

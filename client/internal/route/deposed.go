@@ -74,5 +74,5 @@ func (r *Router) askForLeader(ctx context.Context, address string) {
 
 // followsLeader reports whether an attempt at a request should end when another leader is found.
 func (r *Router) followsLeader(q *request) bool {
-	return q.At == "" && q.Kind != Once && !q.Local && q.Attempt == 0 && !r.cfg.Anonymous
+	return q.At == "" && q.Kind != Once && !q.Local && q.AttemptTimeout == 0 && !r.cfg.Anonymous
 }

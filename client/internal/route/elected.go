@@ -47,8 +47,8 @@ func (news *election) excuses(address string, wasSilent bool) bool {
 	return address == news.leader || address == news.witness
 }
 
-// newElection returns the last election if a request has chosen an address without knowing of it, and otherwise nil.
-func (r *Router) newElection(q *request) *election {
+// unseenElection returns the last election if a request has chosen an address without knowing of it, and otherwise nil.
+func (r *Router) unseenElection(q *request) *election {
 	news := r.members.lookout.election.Load()
 	if q.At != "" || news == q.election {
 		return nil
@@ -58,7 +58,7 @@ func (r *Router) newElection(q *request) *election {
 
 // followElection lets a request return to the addresses that a new election excuses.
 func (r *Router) followElection(q *request, a *attempts) {
-	news := r.newElection(q)
+	news := r.unseenElection(q)
 	if news == nil {
 		return
 	}

@@ -135,7 +135,7 @@ const maxHedgeDelay = 10 * time.Second
 // hedgeDelay returns how long a request waits for an attempt before it begins the next, or 0 if it waits to the end.
 // others says whether another member is left in this round.
 func (q *request) hedgeDelay(others bool, atLeader func() bool) time.Duration {
-	if q.Attempt > 0 || q.Kind == Once || (!others && q.open.count() == 0) {
+	if q.AttemptTimeout > 0 || q.Kind == Once || (!others && q.open.count() == 0) {
 		return 0
 	}
 	half := max(time.Until(q.end)/2, 1)

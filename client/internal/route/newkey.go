@@ -60,7 +60,7 @@ func (p *pool) useKey(version uint64) (old map[string]*conn) {
 // checkSameKey returns an error if a write may have been executed, and its key was refused or replaced meanwhile.
 // The new key may be a new user's, and the store keeps the request IDs of each user apart: it would write twice.
 func (r *Router) checkSameKey(q *request, a *attempts) *kverr.Error {
-	mayBeDone := q.Kind == Write && (a.unknown || q.open.count() > 0)
+	mayBeDone := q.Kind == Write && (a.mayHaveSucceeded || q.open.count() > 0)
 	if !mayBeDone || r.readKey == nil {
 		return nil
 	}

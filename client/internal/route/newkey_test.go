@@ -22,7 +22,7 @@ func TestWriteThatMayBeDoneIsNotRepeatedWithANewKey(t *testing.T) {
 		if e := r.checkSameKey(q, new(attempts)); e != nil {
 			t.Errorf("%s, and a write that is not done is given up: %v", event, e)
 		}
-		if r.checkSameKey(q, &attempts{unknown: true}) == nil {
+		if r.checkSameKey(q, &attempts{mayHaveSucceeded: true}) == nil {
 			t.Errorf("%s, but a write with an unknown outcome is repeated", event)
 		}
 		q.open = &openAttempts{addresses: []string{"n1:8080"}}

@@ -22,10 +22,10 @@ type Options struct {
 	Local bool
 	// Timeout is the least time for the request if its context has no deadline.
 	Timeout time.Duration
-	// Attempt, if not 0, bounds each attempt in place of the whole request.
-	Attempt time.Duration
-	// Resumes: the request, which has an Attempt, continues a stream that has ended. It looks for a member that has
-	// room as long as its context lasts, while a new stream is refused with ErrOverloaded.
+	// AttemptTimeout, if not 0, bounds each attempt in place of the whole request.
+	AttemptTimeout time.Duration
+	// Resumes: the request, which has an AttemptTimeout, continues a stream that has ended. It looks for a member that
+	// has room as long as its context lasts, while a new stream is refused with ErrOverloaded.
 	Resumes bool
 	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again
 	// as long as a member is applying the log.

@@ -29,7 +29,7 @@ func (a *attempts) replaced(cluster string) *kverr.Error {
 	if slices.ContainsFunc(a.failures, func(f failure) bool { return isCutShort(f.err) }) {
 		wait = replacedAfterSilence
 	}
-	if a.useful && time.Since(a.otherSince) < wait {
+	if a.worthRetrying && time.Since(a.otherSince) < wait {
 		return nil
 	}
 	return a.errReplaced()

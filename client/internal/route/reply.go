@@ -69,7 +69,7 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 	if e.Leader != nil {
 		r.members.noteLeader(*e.Leader, address)
 	}
-	if news := r.newElection(q); news != nil && news.excuses(address, isCutShort(e)) {
+	if news := r.unseenElection(q); news != nil && news.excuses(address, isCutShort(e)) {
 		return e
 	}
 	switch next := decide(q.Kind, e); {

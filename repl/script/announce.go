@@ -56,5 +56,5 @@ func waitingStyle(env *command.Env, format print.Format) waiting.Style {
 // canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.
 func (s *Session) canRunInBackground(c *call) bool {
 	isTyped := s.Env.Audience == command.AtPrompt && !s.prompted && s.script == nil
-	return isTyped && s.Out.Terminal && c.reader == "" && s.Env.State.Watches.HasPrompt()
+	return isTyped && s.Out.Terminal && c.redirection == "" && s.Env.State.Watches.HasPrompt()
 }

@@ -25,17 +25,17 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	out := s.newOutput(ctx)
 	env := s.newEnv(out)
 
-	// 1. Parse: find the command, and read its flags and arguments.
+	// 1. Parse: find the command, and read its flags and arguments. c is usable after an error, too.
 	c, err := s.parse(env, st, from)
 
-	// 2. Check: refuse a line that is probably a mistake.
+	// 2. Check: refuse a line that is probably a mistake. An error of step 1 stays an error.
 	err = c.advice.Check(ctx, err)
 	observed := &session.Command{Env: env, Text: st.Text, Parsed: c.parsed, Refused: err != nil}
 
 	// 3. Run the command, and print its answer.
 	if err == nil {
 		c.out = out
-		ctx, waitingLine := s.announce(ctx, observed, c, alone)
+		ctx, waitingLine := s.announce(ctx, observed, c, alone) // tells the observers, such as a lesson
 		err = s.run(ctx, env, c)
 		if !observed.JSON {
 			err = waitingLine.Explain(ctx, err) // adds what the command was waiting for
@@ -45,10 +45,10 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 
 	// 4. Print the command's notes, and its error with advice.
 	err = c.advice.AddTo(err)
-	if observed.Refused { // observers, such as a lesson, also learn of a line that has not run
+	if observed.Refused { // the observers also learn of a line that has not run
 		observed.Begin(ctx, s.Observers)
 	}
-	s.spoilBlock(err)
+	s.failOpenTransaction(err)
 	out.printNotes()
 	code, exit = s.report(err, st.Line, c.format)
 	observed.End(session.Result{Answer: c.answer, Err: err, Declined: out.declined, Began: out.began})
@@ -60,15 +60,17 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call) error {
 	if err := s.checkAllowed(ctx, env, c); err != nil {
 		return err
 	}
-	running, closeReader, err := s.openReader(ctx, c)
+	commandCtx, endRedirection, err := s.prepareRedirection(ctx, c) // for `| PROGRAM`, `> FILE` or a pager
 	if err != nil {
 		return err
 	}
-	defer closeReader()
-	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
-	noteWrite := session.BeginWrite(env, c.Name, c.began)
+	defer endRedirection()
+	env.Screen = env.Screen && c.redirection == "" && (c.format == "" || c.format == print.Table)
+	noteWrite := session.BeginWrite(env, c.Name, c.began)           // `why` explains the last put or delete
+	commandCtx = context.WithValue(commandCtx, wordsKey{}, c.words) // the words as they were typed
 
-	c.answer, err = c.run(context.WithValue(running, wordsKey{}, c.words), env, c.args)
+	// This is the call of the command. For `put`, the function is in repl/builtin/keys.
+	c.answer, err = c.run(commandCtx, env, c.args)
 
 	if err == nil || print.IsList(c.answer) { // a command such as `check` fails, and still lists what it has found
 		printErr := s.printAnswer(ctx, env, c)
@@ -99,7 +101,7 @@ func (s *Session) printAnswer(ctx context.Context, env *command.Env, c *call) (e
 	switch {
 	case c.out.reader != nil:
 		err = s.printToReader(ctx, c)
-	case c.isAsked:
+	case c.isCaptured:
 		err = c.keepAnswer()
 	case isWatch:
 		err = env.State.Watches.Start(watch, p)
@@ -122,8 +124,8 @@ func (s *Session) checkAllowed(ctx context.Context, env *command.Env, c *call) e
 		return client.ErrUnsupported.Withf("`%s` has no counterpart on etcd: %s", c.Name, c.NotOnEtcd)
 	case env.Host == nil && slices.Contains(s.NotForGuests, c.Command):
 		return fmt.Errorf("`kv %s` uses files or programs, which are not available here", c.Name)
-	case c.isSecret() && c.reader == "":
-		return keepPrivate(s.Out.Out)
+	case c.isSecret() && c.redirection == "":
+		return makeFilePrivate(s.Out.Out)
 	}
 	return nil
 }

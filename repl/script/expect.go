@@ -49,7 +49,7 @@ func (s *Session) checkJoined(env *command.Env, e Expectation) error {
 		if i > 0 && parts != nil && strings.HasPrefix(written, parts[1]) {
 			st.Words = st.Words[:i]
 			c, err := s.parseCommand(env, st)
-			if err != nil || c.reader != "" || !onlyReads(c.Command) {
+			if err != nil || c.redirection != "" || !onlyReads(c.Command) {
 				return nil
 			}
 			if s.Single && strings.HasPrefix(word, ">") { // among the arguments of kv, > is always text

@@ -51,7 +51,7 @@ func (p *pager) showsColors() bool { return job.ProgramName(p.name) == "less" }
 // the program.
 func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
 	atPrompt := s.Env.Audience.Interactive() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
-	if !c.Paged || !atPrompt || c.reader != "" || os.Getenv("TERM") == "dumb" {
+	if !c.Paged || !atPrompt || c.redirection != "" || os.Getenv("TERM") == "dumb" {
 		return nil
 	}
 	p := &pager{terminal: s.Out.Out, name: pagerProgram()}

@@ -25,14 +25,14 @@ func (s *Session) remote(c *call, words []string) command.Run {
 			own = slices.Insert(own, 0, "-wait", timeout.String())
 		}
 		guest := command.Guest{Err: s.Err.Out, Format: string(cmp.Or(s.Out.Format, print.Plain)), Columns: s.Out.Width()}
-		if c.reader != "" {
+		if c.redirection != "" {
 			guest.Format, guest.Columns = string(s.pipeFormat(c)), 0
 		}
 		answer := print.Stream(func(w io.Writer) error {
 			guest.Out = w
 			return env.Remote(ctx, guest, c.Name+" "+Quote(own), addresses)
 		})
-		if c.reader != "" {
+		if c.redirection != "" {
 			return answer, nil
 		}
 		return nil, s.Out.Value(answer, 0) // now, since `expect` and `set` need the error

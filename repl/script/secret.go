@@ -11,11 +11,11 @@ import (
 
 func (c *call) isSecret() bool { return c.Secret != nil && c.parsed != nil && c.Secret(c.parsed) }
 
-// privateCat is `cat` for sh, with keepPrivate for its output.
+// privateCat is `cat` for sh, with makeFilePrivate for its output.
 const privateCat = `umask 077; { { [ ! -f /dev/fd/1 ] || chmod go= /dev/fd/1; } && cat; }`
 
-// keepPrivate takes the rights of the group and of others away from an output that is a regular file.
-func keepPrivate(out io.Writer) error {
+// makeFilePrivate takes the rights of the group and of others away from an output that is a regular file.
+func makeFilePrivate(out io.Writer) error {
 	file, isFile := out.(*os.File)
 	if !isFile || onWindows { // there, a file has the rights of its directory
 		return nil

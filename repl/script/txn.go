@@ -161,8 +161,8 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 	return c, err
 }
 
-// spoilBlock keeps a script from committing the open transaction after an error.
-func (s *Session) spoilBlock(err error) {
+// failOpenTransaction keeps a script from committing the open transaction after an error.
+func (s *Session) failOpenTransaction(err error) {
 	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Audience.Interactive() || s.script != nil) {
 		s.block.Store(&block{b.command, b.lines, b.size, true})
 	}

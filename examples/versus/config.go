@@ -26,6 +26,8 @@ type config struct {
 	points          string
 	etcd            string
 	workloads       string
+	restarts        string
+	restartKeys     int
 	restartMB       int
 	pairs           int
 	duration        time.Duration
@@ -39,12 +41,14 @@ type config struct {
 	mbits           float64
 	faultRoundTrips string
 	settle          time.Duration
+	restartAway     time.Duration  // how long the follower of the restart "away" is away; it has no flag
 	slowFor         time.Duration  // how long the leader of slow-leader is slow; it has no flag
 	slowElections   []slowElection // the cases of slow-election; it has no flag
 }
 
 func (c *config) define(f *flag.FlagSet) {
 	c.slowFor, c.slowElections = 20*time.Second, slowElections
+	c.restartAway = 10 * time.Second
 	f.StringVar(&c.dir, "dir", os.TempDir(), "put the data into this `DIRECTORY`, whose disk is measured")
 	f.StringVar(&c.kvBinary, "kv", "", "run this `PROGRAM` as kv (default: build it)")
 	f.StringVar(&c.oldBinary, "old", "", "run this `PROGRAM`, another kv, as the systems old and control")
@@ -60,7 +64,10 @@ func (c *config) define(f *flag.FlagSet) {
 	f.StringVar(&c.rows, "rows", "", "width: measure the rows whose names match this `REGEXP`")
 	f.Float64Var(&c.scale, "scale", 1, "width: multiply the size of each row by `FACTOR`")
 	f.StringVar(&c.keyFormat, "key-format", "%014d", "width: make a key of k/ and its number in this `FORMAT`")
-	f.IntVar(&c.restartMB, "restart-mb", 500, "restart: put `N` MB into each system first")
+	f.StringVar(&c.restarts, "restarts", "all",
+		"restart: measure these `CASES`: all, or some of "+strings.Join(c.restartNames(), ","))
+	f.IntVar(&c.restartKeys, "restart-keys", 1_000_000, "restart: put `N` keys into each system for the case keys")
+	f.IntVar(&c.restartMB, "restart-mb", 500, "restart: put `N` MB into each system for the case bytes")
 	f.IntVar(&c.pairs, "pairs", 3, "measure each point `N` times on each system, in turn")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "measure a point for this `TIME`")
 	f.DurationVar(&c.warmup, "warmup", 500*time.Millisecond, "run for this `TIME` before measuring a point")
@@ -80,6 +87,7 @@ type plan struct {
 	groups                      []string
 	systems                     []string
 	workloads                   []string
+	restarts                    []string
 	points                      []point
 	rows                        []row
 	roundTrips, faultRoundTrips []time.Duration
@@ -90,8 +98,8 @@ func (c *config) check() (*plan, error) {
 	switch {
 	case min(c.pairs, c.failover, c.frozen, c.catchUps) < 0:
 		return nil, fmt.Errorf("-pairs is %d, -failover %d, -frozen %d and -catch-ups %d: give 0 or more", c.pairs, c.failover, c.frozen, c.catchUps)
-	case c.restartMB < 1:
-		return nil, fmt.Errorf("-restart-mb is %d: give 1 or more", c.restartMB)
+	case min(c.restartKeys, c.restartMB) < 1:
+		return nil, fmt.Errorf("-restart-keys is %d and -restart-mb %d: give 1 or more", c.restartKeys, c.restartMB)
 	case !(c.scale > 0 && c.scale <= 100):
 		return nil, fmt.Errorf("-scale is %g: give more than 0, and at most 100", c.scale)
 	case strings.Contains(keyOf(c.keyFormat, 1), "%!") || strings.ContainsAny(c.keyFormat, `,"$\`):
@@ -110,6 +118,9 @@ func (c *config) check() (*plan, error) {
 		return nil, err
 	}
 	if p.workloads, err = choose("-workloads", c.workloads, workloadNames()); err != nil {
+		return nil, err
+	}
+	if p.restarts, err = choose("-restarts", c.restarts, c.restartNames()); err != nil {
 		return nil, err
 	}
 	if c.only != "all" && slices.Contains(p.groups, widthGroup) {

@@ -62,7 +62,7 @@ func measureGroups(ctx context.Context, cfg *config, p *plan, dir string, r *res
 	return measureSlowSyncs(ctx, cfg, p, dir, r)
 }
 
-// measureSecured measures the workloads and the restart, each with new clusters.
+// measureSecured measures the workloads and the restarts, each with new clusters.
 func measureSecured(ctx context.Context, cfg *config, p *plan, dir string, r *results) error {
 	s := &setup{secured: true}
 	for _, w := range workloads {
@@ -74,11 +74,13 @@ func measureSecured(ctx context.Context, cfg *config, p *plan, dir string, r *re
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
 	}
-	if cfg.pairs == 0 || !slices.Contains(p.groups, restartGroup) {
-		return nil
-	}
-	if err := s.run(ctx, cfg, p.systems, dir, func() error { return restarts(ctx, cfg, s, r) }); err != nil {
-		return fmt.Errorf("%s: %w", restartGroup, err)
+	for _, c := range cfg.restartCases() {
+		if cfg.pairs == 0 || !slices.Contains(p.groups, restartGroup) || !slices.Contains(p.restarts, c.name) {
+			continue
+		}
+		if err := s.run(ctx, cfg, p.systems, dir, func() error { return restarts(ctx, cfg, s, c, r) }); err != nil {
+			return fmt.Errorf("%s: %w", c.title, err)
+		}
 	}
 	return nil
 }

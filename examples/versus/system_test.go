@@ -25,7 +25,7 @@ func TestAllGroups(t *testing.T) {
 	cfg.pairs, cfg.failover, cfg.keys, cfg.valueBytes = 1, 1, 100, 16
 	cfg.roundTrips, cfg.frozen, cfg.missed, cfg.restartMB = "0,2ms", 1, 3, 1
 	cfg.duration, cfg.warmup, cfg.settle = 200*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond
-	cfg.slowFor = time.Second
+	cfg.slowFor, cfg.restartAway, cfg.restartKeys = time.Second, 100*time.Millisecond, 250
 	cfg.slowElections = []slowElection{{10 * time.Millisecond, false}, {10 * time.Millisecond, true}}
 	p, err := cfg.check()
 	if err != nil {
@@ -43,7 +43,7 @@ func TestAllGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(b.String())
-	recoveries := 6
+	recoveries := 5 + len(cfg.restartCases())
 	if hasStrace() {
 		recoveries += 3*len(slowCases) + len(cfg.slowElections)
 	}

@@ -42,6 +42,7 @@ func TestCheck(t *testing.T) {
 	for name, change := range map[string]func(*config){
 		"points":   func(c *config) { c.points = "" },
 		"workload": func(c *config) { c.workloads = "no" }, "restart": func(c *config) { c.restartMB = 0 },
+		"restart case": func(c *config) { c.restarts = "no" }, "restart keys": func(c *config) { c.restartKeys = 0 },
 		"scale": func(c *config) { c.scale = 0 }, "key format": func(c *config) { c.keyFormat = "key" },
 		"no row": func(c *config) { c.only, c.rows = widthGroup, "nothing" },
 		"rows":   func(c *config) { c.only, c.rows = widthGroup, "(" },

@@ -75,9 +75,12 @@ func (s *snapshots) SnapshotDueBytes() int64 { return max(s.cfg.SnapshotBytes, s
 // due reports whether a snapshot is due. Entries that are not applied do not count: it would
 // not contain them, and the next one would be due at once. early, from 0 to 1, makes it due up
 // to a quarter sooner, so that members with the same log do not write at the same time.
+//
+// Many small changes count for more than their bytes, because a restart needs long to replay them.
 func (s *snapshots) due(early float64) bool {
-	log, due := s.cfg.Stores.Log, s.SnapshotDueBytes()
-	return log.BytesBetween(s.newest().Index, s.library.applier.applied()) >= due-int64(early/4*float64(due))
+	due := s.SnapshotDueBytes()
+	logged := s.cfg.Stores.Log.BytesBetween(s.newest().Index, s.library.applier.applied())
+	return max(logged, s.library.applier.machine.ReplayBytes()) >= due-int64(early/4*float64(due))
 }
 
 // trailing returns how many entries stay in a log that ends with last: some for members that were briefly away, and those

@@ -26,17 +26,15 @@ import (
 	"kv/proto/wire"
 )
 
-// oldRelease is a release before 0.5.0, as far as other nodes and clients can tell.
+// oldRelease is a release before 0.11.0, as far as other nodes and clients can tell.
 type oldRelease struct {
-	version               string
-	identifies, describes bool // it has the routes Raft.Identify and Peers.Describe
+	version    string
+	identifies bool // it has the route Raft.Identify
 }
 
 var oldReleases = map[string]oldRelease{
-	"protocol 1": {"0.2.0", false, false},
-	"protocol 2": {"0.2.0", true, false},
-	"0.3.0":      {"0.3.0", true, false},
-	"0.4.0":      {"0.4.0", true, true},
+	"protocol 1": {"0.2.0", false},
+	"0.10.7":     {"0.10.7", true},
 }
 
 // oldNode answers the questions about itself that its release knows, on one port.
@@ -57,7 +55,7 @@ func (r oldRelease) start(t *testing.T) *oldNode {
 			return stream.SendMsg(&kvv1.StatusResponse{Header: &kvv1.Header{ClusterId: "old"}, Self: old.row})
 		case method == kvv1.Raft_Identify_FullMethodName && r.identifies:
 			return stream.SendMsg(&kvv1.IdentifyResponse{Process: "p@" + l.Addr().String(), Member: "old@i"})
-		case method == kvv1.Peers_Describe_FullMethodName && r.describes:
+		case method == kvv1.Peers_Describe_FullMethodName && r.identifies:
 			return stream.SendMsg(&kvv1.DescribeResponse{Self: old.row, ClusterId: "old"})
 		case method == kvv1.Raft_AppendEntries_FullMethodName, method == kvv1.Raft_InstallSnapshot_FullMethodName:
 			old.replicated.Add(1)
@@ -97,7 +95,7 @@ func expectVersionError(t *testing.T, what string, err error, advice string) {
 	}
 }
 
-const upgradeStep = "start them with the new binary, or upgrade them through 0.10.7"
+const upgradeStep = "start them with the new binary, or upgrade them through 0.11.0"
 
 func TestClientRefusesOldNode(t *testing.T) {
 	forOldReleases(t, func(t *testing.T, old *oldNode) {
@@ -130,10 +128,16 @@ func TestNodeDoesNotJoinOldNode(t *testing.T) {
 		joiner := must(node.Open(cfg))
 		defer joiner.Kill()
 		expectVersionError(t, "-join", joiner.Join(ctx, addresses), upgradeStep)
+	})
+}
 
-		cfg = node.Config{DataDir: t.TempDir()}
+func TestPeerDoesNotJoinOldNode(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, old := testContext(t), oldReleases["0.10.7"].start(t)
+		cfg := node.Config{DataDir: t.TempDir()}
 		bind(t, &cfg)
-		cfg.Peers = append(addresses, cfg.KVListener.Addr().String())
+		cfg.Peers = []string{old.row.GetKvAddress(), cfg.KVListener.Addr().String()}
 		seeker := must(node.Open(cfg))
 		defer seeker.Kill()
 		await(ctx, t, "the reason of the node with -peers", func() bool {
@@ -144,9 +148,10 @@ func TestNodeDoesNotJoinOldNode(t *testing.T) {
 
 // The cluster version is one that the old node supports.
 func TestOldNodeCannotJoin(t *testing.T) {
-	forOldReleases(t, func(t *testing.T, old *oldNode) {
-		ctx := testContext(t)
-		n := openNode(ctx, t, func(cfg *node.Config) { cfg.MaxClusterVersion = kvv1.Version2 })
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, old := testContext(t), oldReleases["0.10.7"].start(t)
+		n := openNode(ctx, t, func(cfg *node.Config) { cfg.MaxClusterVersion = kvv1.Version4 })
 		conn, join := dialPlain(t, n.KVAddress()), &kvv1.JoinRequest{Member: old.row}
 		invite := &kvv1.AddMemberRequest{Address: old.row.GetKvAddress()}
 		for what, err := range map[string]error{
@@ -163,16 +168,17 @@ func TestOldNodeCannotJoin(t *testing.T) {
 }
 
 // A member with protocol 1 would confirm entries that it has not stored.
-func TestOldMemberGetsNoEntries(t *testing.T) {
-	forOldReleases(t, func(t *testing.T, old *oldNode) {
-		ctx, c := testContext(t), unpack(t, "e01555d")
+func TestFirstReleaseGetsNoEntries(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, c, old := testContext(t), unpack(t, "e01555d"), oldReleases["protocol 1"].start(t)
 		c.ports.Store(c.member("n1").RaftAddress, old.row.GetKvAddress())
 		must(c.open("n2", nil))
 		must(c.open("n3", nil))
 		cl := c.client("n2", "n3")
 		await(ctx, t, "the leader's attempt", func() bool {
 			unreachable := must(cl.Status(ctx, must(cl.Leader(ctx)).Name)).Unreachable
-			return len(unreachable) == 1 && strings.Contains(unreachable[0].Reason, "kv 0.4.0 or earlier")
+			return len(unreachable) == 1 && strings.Contains(unreachable[0].Reason, "kv 0.10.7 or earlier")
 		})
 		time.Sleep(5 * time.Second) // the leader keeps trying
 		if got := old.replicated.Load(); got != 0 {
@@ -197,10 +203,9 @@ func TestCallsOfOldMembersAreRefused(t *testing.T) {
 		}
 		const process = "p@127.0.0.1:1"
 		expectVersionError(t, "protocol 1", preVote(), upgradeStep)
-		expectVersionError(t, "protocol 2", preVote("kv-process", process), upgradeStep)
-		expectVersionError(t, "protocol 3", preVote("kv-process", process, kvv1.ProtocolKey, "3"), upgradeStep)
-		if err := preVote("kv-process", process, kvv1.ProtocolKey, "4"); err != nil {
-			t.Errorf("protocol 4: %v", err)
+		expectVersionError(t, "protocol 4", preVote("kv-process", process, kvv1.ProtocolKey, "4"), upgradeStep)
+		if err := preVote("kv-process", process, kvv1.ProtocolKey, "5"); err != nil {
+			t.Errorf("protocol 5: %v", err)
 		}
 	})
 }
@@ -215,7 +220,7 @@ func TestOldClientsAreRefused(t *testing.T) {
 	}{
 		"protocols 1 and 2":    {options: []grpc.DialOption{namedCodec}, refused: true},
 		"0.3.0 and 0.4.0":      {options: []grpc.DialOption{namedCodec}, protocol: "3", refused: true},
-		"0.5.0":                {options: []grpc.DialOption{namedCodec}, protocol: "4"},
+		"0.5.0 to 0.10.7":      {options: []grpc.DialOption{namedCodec}, protocol: "4"},
 		"a later release":      {options: []grpc.DialOption{namedCodec}, protocol: "10"},
 		"a generated Go stub":  {},
 		"another gRPC library": {options: []grpc.DialOption{namedCodec, grpc.WithUserAgent("grpc-node-js/1.13.0")}},

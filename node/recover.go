@@ -239,7 +239,7 @@ func (r *Recovery) runsAt(ctx context.Context, address, clusterID string, keyrin
 	if !errors.Is(err, kverr.ErrNotKV) && !errors.Is(err, kverr.ErrNoLeader) {
 		return resp.GetSummary().GetLineage().GetClusterId() == clusterID
 	}
-	// The member is starting, or runs a release before 0.5.0. A recovery beside it would split the cluster, too.
+	// The member is starting, or too old to compare logs. A recovery beside it would split the cluster, too.
 	dialer := dial.Dialer{TCP: &r.tcp}
 	if keyring != nil {
 		ctx, dialer.TLS = keyring.ShowAdmission(ctx), keyring.ClientTLS(func(auth.Peer) bool { return true })

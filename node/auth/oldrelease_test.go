@@ -26,7 +26,7 @@ func TestNodeJoinsOldLeaderOnlyAfterItsUpgrade(t *testing.T) {
 			answer, _ := resp.(*kvv1.EnrollResponse)
 			for _, row := range answer.GetMembers() {
 				if row.GetName() == answer.GetHeader().GetLeader().GetName() && !upgraded.Load() {
-					row.Version = "0.4.0"
+					row.Version = "0.10.7"
 				}
 			}
 			return err

@@ -100,7 +100,7 @@ func TestEnrollNamesTheReleaseThatTheLeaderRuns(t *testing.T) {
 	if err := cmp.Or(rowErr, err, invalid, csrErr); err != nil {
 		t.Fatal(err)
 	}
-	n2 := &kvv1.Member{Name: "n2", Incarnation: pki.Fingerprint(key.Public()), Version: "0.10.7"}
+	n2 := &kvv1.Member{Name: "n2", Incarnation: pki.Fingerprint(key.Public()), Version: "0.11.0"}
 	resp, err := s.Enroll(ctx, &kvv1.EnrollRequest{Secret: token.Secret, Csr: csr, Member: n2})
 	if err != nil {
 		t.Fatal(err)

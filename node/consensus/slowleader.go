@@ -20,8 +20,8 @@ import (
 //   - A healthy leader stays. Load, a snapshot or a busy disk that all members share delays the followers, too, and
 //     the time of a follower includes its network and its backlog. A single slow sync decides nothing.
 //   - The election needs no slow member. A voter syncs twice before it answers, and meanwhile the cluster has no leader
-//     instead of a slow one. A very slow vote never counts (slowvotes.go), and a candidate of release 0.7.0 waits for
-//     only one election timeout. So the successor must reach a majority of voters that each vote within that time.
+//     instead of a slow one. A very slow vote never counts (slowvotes.go). So the successor must reach a majority of
+//     voters that each vote within an election timeout.
 //   - The successor is better. It and its majority were much faster in each of those races.
 //   - Leadership does not circle. A member whose disk stays slow wins no race, so it is never chosen. But a disk may be
 //     slow only while its member leads. So a member to which a handover brings leadership back waits before it hands
@@ -65,7 +65,7 @@ type situation struct {
 	races  []race   // in a row
 	voters []string // the IDs of all other voters
 	// silent has the voters that do not answer the leader. unreached has, for a voter, those that do not answer that
-	// voter. A member of a release before 0.7.0 does not tell, and is taken to reach all.
+	// voter.
 	silent    map[string]bool
 	unreached map[string][]string
 

@@ -32,8 +32,7 @@ func (m *Manager) WarnOfLinks(ctx context.Context) {
 	m.logFailures(ctx, m.Self.GetName(), m.CheckLinks(ctx, voters))
 }
 
-// linksFrom asks another member to try the ports of this member. It returns nothing if that member does not answer, or
-// runs a release before 0.8.0.
+// linksFrom asks another member to try the ports of this member. It returns nothing if that member does not answer.
 func (m *Manager) linksFrom(ctx context.Context, name string) []*kvv1.LinkCheck {
 	row, _ := m.Machine.Member(name)
 	conn, err := m.dialer.dial(row.GetKvAddress())

@@ -80,8 +80,8 @@ func (r *Roster) checkNotRemoved(ctx context.Context, row *kvv1.Member) error {
 	return removed.WithAppliedIndex(former.GetRemovedIndex())
 }
 
-// provesRemoval reports whether another member's error says which entry has removed this member. Releases before 0.5.0
-// answer ErrRemoved to any node that they do not know.
+// provesRemoval reports whether another member's error says which entry has removed this member. A member that is
+// too old may answer ErrRemoved to any node that it does not know, and that must not stop this member for good.
 func provesRemoval(err error) bool {
 	e := kverr.FromStatus(err)
 	return e != nil && e.Is(kverr.ErrRemoved) && e.AppliedIndex > 0

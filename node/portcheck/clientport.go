@@ -37,7 +37,7 @@ func Dial(tcp *dial.TCP, address string, security *tls.Config, options ...grpc.D
 	return c, nil
 }
 
-// Status asks for the node's status. It returns ErrVersion for a node of a release before 0.5.0.
+// Status asks for the node's status. It returns ErrVersion if the node is too old.
 func (c *Conn) Status(ctx context.Context) (*kvv1.StatusResponse, error) {
 	status, err := kvv1.NewClusterClient(c).Status(ctx, new(kvv1.StatusRequest))
 	if err == nil && !status.GetSelf().Supports(kvv1.OldestProtocol) {

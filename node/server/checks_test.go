@@ -201,14 +201,3 @@ func TestMalformedRequest(t *testing.T) {
 		}
 	}
 }
-
-// A member of kv 0.10 passes on the filters that a client of etcd has sent with a count.
-func TestForwardedCountMayHaveFilters(t *testing.T) {
-	t.Parallel()
-	s, _ := newServer(t, config{Backend: echo{}})
-	count := &kvv1.ListRequest{CountOnly: true, MinModRevision: 2}
-	req := txn(putOp("a", 0), &kvv1.RequestOp{Request: &kvv1.RequestOp_List{List: count}})
-	if err := send(newContext(t), raftPort(t, s), kvv1.KV_Txn_FullMethodName, req); err.Text != "Txn" {
-		t.Errorf("refused: %v", err)
-	}
-}

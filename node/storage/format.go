@@ -59,9 +59,6 @@ func (d *Dir) lostFormat(problem string) error {
 // UseNewestFormat gives the directory the format DataFormat, so that older releases refuse it.
 func (d *Dir) UseNewestFormat() error { return d.raiseFormat(DataFormat) }
 
-// PredatesVersion4 reports whether the directory has the format of a cluster version below 4.
-func (d *Dir) PredatesVersion4() bool { return d.format.Load() < format7 }
-
 // UseFormatOf gives the directory the format of a cluster version, so that releases without that version refuse it.
 func (d *Dir) UseFormatOf(clusterVersion uint32) error {
 	switch {

@@ -117,7 +117,7 @@ type call struct {
 // invoke makes one of Raft's unary calls, within c.timeout.
 func invoke[Req, Resp any](t *Transport, c call, method func(kvv1.RaftClient, context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (Resp, error) {
 	var none Resp
-	p, err := t.peers.get(c.id, c.target)
+	p, err := t.reach(c)
 	if err != nil {
 		return none, err
 	}

@@ -22,12 +22,12 @@ type network struct{ t *Transport }
 func (n network) Context() context.Context { return n.t.calls.context() }
 
 func (n network) Link(id raft.ServerID, address raft.ServerAddress, wait time.Duration) (replication.Link, error) {
-	p, err := n.t.peers.get(id, address)
+	timeout := cmp.Or(wait, n.t.cfg.HeartbeatTimeout)
+	c := call{name: "identify", id: id, target: address, timeout: timeout, wait: wait > 0}
+	p, err := n.t.reach(c)
 	if err != nil {
 		return nil, err
 	}
-	timeout := cmp.Or(wait, n.t.cfg.HeartbeatTimeout)
-	c := call{name: "identify", id: id, target: address, timeout: timeout, wait: wait > 0}
 	return link{n.t, id, p}, n.t.checkReceiver(c, p)
 }
 

@@ -154,12 +154,6 @@ func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, k
 	})
 }
 
-// ReadIndex implements kvv1.RaftServer. Members up to 0.10.7 call it while the cluster version is below 4.
-func (s *service) ReadIndex(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
-	resp, err := s.t.answerReadIndex(ctx, in)
-	return resp, kverr.ToStatus(err)
-}
-
 // Join implements kvv1.RaftServer.
 func (s *service) Join(ctx context.Context, in *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
 	if err := s.t.checkJoin(ctx, in); err != nil {

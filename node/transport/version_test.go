@@ -2,12 +2,16 @@ package transport
 
 import (
 	"errors"
+	"fmt"
+	"io"
 	"testing"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"kv/node/nodetest/testsched"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -31,4 +35,35 @@ func TestWaitingNodeIsNoOldRelease(t *testing.T) {
 			t.Errorf("got %v, want the node's own refusal; checked: %t", err, p.checked.Load())
 		}
 	})
+}
+
+// A member of 0.10.7 would vote for this node and store its entries, but could not serve its own clients then.
+func TestOldMemberGetsNoMessagesUntilItsUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, e := range exchanges() {
+		testsched.Virtual(t, func(t *testing.T) {
+			n2 := mustOpen(t, "n2", nil)
+			n1 := mustOpen(t, "n1", func(s *setup) {
+				s.Address = func(raft.ServerID) raft.ServerAddress { return n2.LocalAddr() }
+			})
+			answer(t, n2, func(rpc raft.RPC) (_ any, err error) {
+				if rpc.Reader != nil {
+					_, err = io.Copy(io.Discard, rpc.Reader)
+				}
+				return e.response, err
+			})
+			oldCall := metadata.NewIncomingContext(t.Context(), metadata.Pairs(kvv1.ProtocolKey, "4"))
+			mustErrorIs(t, n1.admitVersion(oldCall, "n2"), kverr.ErrVersion)
+			_, err := e.call(n1, "n2", n2.LocalAddr())
+			mustErrorIs(t, err, kverr.ErrVersion)
+			mustContain(t, fmt.Sprint(n1.Unreachable()), "kv 0.10.7 or earlier")
+
+			if _, err := n2.Confirm(t.Context(), "n1", n1.LocalAddr(), 1); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := e.call(n1, "n2", n2.LocalAddr()); err != nil {
+				t.Errorf("%s after the upgrade: %v", e.name, err)
+			}
+		})
+	}
 }

@@ -10,8 +10,8 @@ import (
 // OldRelease returns ErrVersion for a node whose protocol is below kvv1.OldestProtocol. who names it, as in "the node
 // at HOST:PORT".
 func OldRelease(who string) *Error {
-	return ErrVersion.Withf("%s runs kv 0.4.0 or earlier, which this version does not work with: stop all members "+
-		"of its cluster and start them with the new binary, or upgrade them through 0.10.7", who)
+	return ErrVersion.Withf("%s runs kv 0.10.7 or earlier, which this version does not work with: stop all members "+
+		"of its cluster and start them with the new binary, or upgrade them through 0.11.0", who)
 }
 
 // TooOld returns ErrVersion for a node whose release is too old for the cluster that it wants to be a member of.

@@ -66,8 +66,7 @@ type Backup struct {
 	Time  time.Time
 }
 
-// CheckVersion returns ErrUpgrading if a node is to stay a learner, and the cluster version does not allow that. The
-// node must check this itself: a leader before kv 0.11.0 would ignore the wish, and make it a voter.
+// CheckVersion returns ErrUpgrading if a node is to stay a learner, and the cluster version does not allow that.
 func CheckVersion(learner bool, clusterVersion uint32) error {
 	if learner && clusterVersion < kvv1.Version5 {
 		const text = "a permanent learner needs cluster version %d, which the cluster does not have yet"
@@ -317,7 +316,8 @@ func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
 // checkVersionAt is CheckVersion for a learner that has only its token, and so may not ask for the members.
 func checkVersionAt(ctx context.Context, conn grpc.ClientConnInterface, req *kvv1.EnrollRequest) error {
 	resp, err := kvv1.NewAuthClient(conn).Enroll(ctx, &kvv1.EnrollRequest{Secret: req.GetSecret(), Csr: req.GetCsr()})
-	if err != nil && !kverr.FromStatus(err).Is(kverr.ErrInvalid) { // that is the answer of a leader before kv 0.11.0
+	// A leader that is too old answers ErrInvalid. It must not get the request: it would make the node a voter.
+	if err != nil && !kverr.FromStatus(err).Is(kverr.ErrInvalid) {
 		return err
 	}
 	return CheckVersion(true, resp.GetClusterVersion())

@@ -125,7 +125,7 @@ func TestInterruptedReplacementKeepsAPromotion(t *testing.T) {
 		n4.Kill()
 		time.Sleep(2 * time.Second)
 		successor.Store(&kvv1.Member{
-			Name: "n4", Incarnation: "0123456789abcdef", Version: "0.10.7",
+			Name: "n4", Incarnation: "0123456789abcdef", Version: "0.11.0",
 			KvAddress: n4.KVAddress(), RaftAddress: n4.RaftAddress(),
 		})
 		_, err = connect(t, n1).Admit(within(t), &kvv1.AdmitRequest{Member: successor.Load(), Learner: true})

@@ -21,8 +21,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"kv/internal/dial"
 	"kv/node/auth"
@@ -151,16 +149,11 @@ func (d Dialer) call(address string, calls func(grpc.ClientConnInterface) error)
 	}
 }
 
-// describe asks the node at an address to describe itself. It returns ErrVersion for a release before 0.5.0.
+// describe asks the node at an address to describe itself. It returns ErrVersion if that node is too old.
 func (d Dialer) describe(ctx context.Context, address string, req *kvv1.DescribeRequest) (resp *kvv1.DescribeResponse, err error) {
 	err = d.call(address, func(conn grpc.ClientConnInterface) error {
 		resp, err = kvv1.NewPeersClient(conn).Describe(ctx, req)
-		node := resp.GetSelf()
-		if status.Code(err) == codes.Unimplemented { // as before 0.4.0; if Status fails too, it is no kv node
-			old, _ := kvv1.NewClusterClient(conn).Status(ctx, new(kvv1.StatusRequest))
-			node = old.GetSelf()
-		}
-		if !node.Supports(kvv1.OldestProtocol) {
+		if !resp.GetSelf().Supports(kvv1.OldestProtocol) {
 			resp, err = nil, kverr.OldRelease("the node at "+address)
 		}
 		return err

@@ -638,12 +638,12 @@ type EnrollRequest struct {
 	Secret string `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`
 	Csr    []byte `protobuf:"bytes,2,opt,name=csr,proto3" json:"csr,omitempty"`
 	// Its incarnation is the fingerprint of the key. Without a member, the leader only answers with cluster_version, and
-	// changes nothing. A leader before kv 0.11.0 answers INVALID then.
+	// changes nothing.
 	Member *Member `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
 	// The node has a certificate from an external CA.
 	ExternalCa bool `protobuf:"varint,4,opt,name=external_ca,json=externalCa,proto3" json:"external_ca,omitempty"`
 	// If the leader's Raft address is on loopback, the leader only answers with loopback_leader, and changes nothing. The
-	// node asks again without this field once it has found the leader at that address. From kv 0.8.0.
+	// node asks again without this field once it has found the leader at that address.
 	CheckLoopback bool `protobuf:"varint,5,opt,name=check_loopback,json=checkLoopback,proto3" json:"check_loopback,omitempty"`
 	// As in JoinRequest.
 	Learner       bool `protobuf:"varint,6,opt,name=learner,proto3" json:"learner,omitempty"`
@@ -734,7 +734,7 @@ type EnrollResponse struct {
 	Admission []byte `protobuf:"bytes,5,opt,name=admission,proto3" json:"admission,omitempty"`
 	// The leader's own chain of admissions, if it is too long for admission to include all of it.
 	LeaderAdmissions []byte `protobuf:"bytes,6,opt,name=leader_admissions,json=leaderAdmissions,proto3" json:"leader_admissions,omitempty"`
-	// Set if the node was not added because of check_loopback. From kv 0.8.0.
+	// Set if the node was not added because of check_loopback.
 	LoopbackLeader *Member `protobuf:"bytes,7,opt,name=loopback_leader,json=loopbackLeader,proto3" json:"loopback_leader,omitempty"`
 	// Set if the request has no member.
 	ClusterVersion uint32 `protobuf:"varint,8,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`

@@ -284,20 +284,20 @@ type StatusResponse struct {
 	Raft *RaftState `protobuf:"bytes,32,opt,name=raft,proto3" json:"raft,omitempty"`
 	// Set if the request has check_peers. Absent at a node without -peers or without a cluster.
 	Peers *PeerCheck `protobuf:"bytes,40,opt,name=peers,proto3" json:"peers,omitempty"`
-	// The results of check_links. Absent before kv 0.8.0, and while a playground holds messages.
+	// The results of check_links. Absent while a playground holds messages.
 	Links []*LinkCheck `protobuf:"bytes,50,rep,name=links,proto3" json:"links,omitempty"`
-	// An address of the member's -join at which another cluster answers; "" for none, and before kv 0.6.0.
+	// An address of the member's -join at which another cluster answers; "" for none.
 	OtherClusterAt string `protobuf:"bytes,41,opt,name=other_cluster_at,json=otherClusterAt,proto3" json:"other_cluster_at,omitempty"`
-	// The clusters that `kv recover` has split from this one, and that the member has heard lately. Absent before kv 0.7.0.
+	// The clusters that `kv recover` has split from this one, and that the member has heard lately.
 	OtherClusters []*OtherCluster `protobuf:"bytes,42,rep,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
-	// How long a recent sync of its log or vote took, if that was at least 500 ms; otherwise 0, and before kv 0.7.0.
+	// How long a recent sync of its log or vote took, if that was at least 500 ms; otherwise 0.
 	// A sync is recent if it is the last one, or has ended within the last 3 s.
 	SlowSyncMs uint64 `protobuf:"varint,43,opt,name=slow_sync_ms,json=slowSyncMs,proto3" json:"slow_sync_ms,omitempty"`
-	// Limits of the history without the archive, which apply while this member leads; 0 before kv 0.10.4.
+	// Limits of the history without the archive, which apply while this member leads.
 	MaxHistoryChanges uint64 `protobuf:"varint,44,opt,name=max_history_changes,json=maxHistoryChanges,proto3" json:"max_history_changes,omitempty"`
 	MaxHistoryBytes   uint64 `protobuf:"varint,45,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
 	// The name of the member of the cluster wanted_by that has called last, and how long ago that was. The name is only
-	// what the caller says. It is "" if the call has ended in the TLS handshake, and before kv 0.10.4.
+	// what the caller says. It is "" if the call has ended in the TLS handshake.
 	WantedByMember    string `protobuf:"bytes,46,opt,name=wanted_by_member,json=wantedByMember,proto3" json:"wanted_by_member,omitempty"`
 	WantedBySilenceMs uint64 `protobuf:"varint,47,opt,name=wanted_by_silence_ms,json=wantedBySilenceMs,proto3" json:"wanted_by_silence_ms,omitempty"`
 	// Unix time since which all keys can be read. A quiet folder may reach further back. 0 if no time is recorded, and
@@ -1400,10 +1400,10 @@ type MemberStatus struct {
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	// It answers the leader, but does not store the entries that it lacks.
 	Stalled *bool `protobuf:"varint,10,opt,name=stalled,proto3,oneof" json:"stalled,omitempty"`
-	// The shortest round trip of the leader's last three heartbeats to it, if that was at least 250 ms; otherwise 0, and
-	// before kv 0.7.0. A heartbeat does not wait for a disk.
+	// The shortest round trip of the leader's last three heartbeats to it, if that was at least 250 ms; otherwise 0.
+	// A heartbeat does not wait for a disk.
 	SlowRoundTripMs uint64 `protobuf:"varint,11,opt,name=slow_round_trip_ms,json=slowRoundTripMs,proto3" json:"slow_round_trip_ms,omitempty"`
-	// never_contacted is set, but the leader has tried for less than an election timeout. False before kv 0.8.0.
+	// never_contacted is set, but the leader has tried for less than an election timeout.
 	Awaited       bool `protobuf:"varint,12,opt,name=awaited,proto3" json:"awaited,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

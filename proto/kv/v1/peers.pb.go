@@ -158,7 +158,7 @@ type DescribeResponse struct {
 	// The member runs, and neither it nor a member that it reaches knows that the cluster is complete. So the cluster
 	// has served no client. Only with check_ready.
 	Unopened bool `protobuf:"varint,9,opt,name=unopened,proto3" json:"unopened,omitempty"`
-	// The cluster version that the member has applied; 0 before kv 0.11.0.
+	// The cluster version that the member has applied.
 	ClusterVersion uint32 `protobuf:"varint,10,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

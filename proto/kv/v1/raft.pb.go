@@ -1180,7 +1180,7 @@ type ConfirmResponse struct {
 	HasLeader    bool   `protobuf:"varint,3,opt,name=has_leader,json=hasLeader,proto3" json:"has_leader,omitempty"`
 	// How long the receiver has been running without a message from a leader; 0 if it leads.
 	SilenceNs int64 `protobuf:"varint,4,opt,name=silence_ns,json=silenceNs,proto3" json:"silence_ns,omitempty"`
-	// Those of reach that did not answer in time. Releases before 0.7.0 call nobody, and name none.
+	// Those of reach that did not answer in time.
 	Unreached     []string `protobuf:"bytes,5,rep,name=unreached,proto3" json:"unreached,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1345,7 +1345,7 @@ type JoinRequest struct {
 	Member *Member                `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	// The cluster that the caller belongs to; empty for a new node.
 	ClusterId string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The new member stays a learner. A leader before kv 0.11.0 ignores this, so the sender checks the cluster version.
+	// The new member stays a learner. It needs cluster version 5.
 	Learner       bool `protobuf:"varint,3,opt,name=learner,proto3" json:"learner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2295,7 +2295,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x13CompareLogsResponse\x12+\n" +
 	"\asummary\x18\x01 \x01(\v2\x11.kv.v1.LogSummaryR\asummary\x12\x14\n" +
 	"\x05leads\x18\x02 \x01(\bR\x05leads\x12%\n" +
-	"\x0erefuses_caller\x18\x03 \x01(\bR\rrefusesCaller2\xa8\x05\n" +
+	"\x0erefuses_caller\x18\x03 \x01(\bR\rrefusesCaller2\xe8\x04\n" +
 	"\x04Raft\x12N\n" +
 	"\rAppendEntries\x12\x1b.kv.v1.AppendEntriesRequest\x1a\x1c.kv.v1.AppendEntriesResponse(\x010\x01\x12D\n" +
 	"\vRequestVote\x12\x19.kv.v1.RequestVoteRequest\x1a\x1a.kv.v1.RequestVoteResponse\x12M\n" +
@@ -2303,8 +2303,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x0fInstallSnapshot\x12\x1d.kv.v1.InstallSnapshotRequest\x1a\x1e.kv.v1.InstallSnapshotResponse(\x01\x12A\n" +
 	"\n" +
 	"TimeoutNow\x12\x18.kv.v1.TimeoutNowRequest\x1a\x19.kv.v1.TimeoutNowResponse\x12<\n" +
-	"\aConfirm\x12\x15.kv.v1.ConfirmRequest\x1a\x16.kv.v1.ConfirmResponse(\x010\x01\x12>\n" +
-	"\tReadIndex\x12\x17.kv.v1.ReadIndexRequest\x1a\x18.kv.v1.ReadIndexResponse\x12/\n" +
+	"\aConfirm\x12\x15.kv.v1.ConfirmRequest\x1a\x16.kv.v1.ConfirmResponse(\x010\x01\x12/\n" +
 	"\x04Join\x12\x12.kv.v1.JoinRequest\x1a\x13.kv.v1.JoinResponse\x128\n" +
 	"\aRemoved\x12\x15.kv.v1.RemovedRequest\x1a\x16.kv.v1.RemovedResponse\x12;\n" +
 	"\bIdentify\x12\x16.kv.v1.IdentifyRequest\x1a\x17.kv.v1.IdentifyResponse2L\n" +
@@ -2390,26 +2389,24 @@ var file_kv_v1_raft_proto_depIdxs = []int32{
 	8,  // 26: kv.v1.Raft.InstallSnapshot:input_type -> kv.v1.InstallSnapshotRequest
 	12, // 27: kv.v1.Raft.TimeoutNow:input_type -> kv.v1.TimeoutNowRequest
 	14, // 28: kv.v1.Raft.Confirm:input_type -> kv.v1.ConfirmRequest
-	16, // 29: kv.v1.Raft.ReadIndex:input_type -> kv.v1.ReadIndexRequest
-	18, // 30: kv.v1.Raft.Join:input_type -> kv.v1.JoinRequest
-	20, // 31: kv.v1.Raft.Removed:input_type -> kv.v1.RemovedRequest
-	22, // 32: kv.v1.Raft.Identify:input_type -> kv.v1.IdentifyRequest
-	29, // 33: kv.v1.Logs.CompareLogs:input_type -> kv.v1.CompareLogsRequest
-	16, // 34: kv.v1.Reads.ReadIndex:input_type -> kv.v1.ReadIndexRequest
-	3,  // 35: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
-	5,  // 36: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
-	7,  // 37: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
-	11, // 38: kv.v1.Raft.InstallSnapshot:output_type -> kv.v1.InstallSnapshotResponse
-	13, // 39: kv.v1.Raft.TimeoutNow:output_type -> kv.v1.TimeoutNowResponse
-	15, // 40: kv.v1.Raft.Confirm:output_type -> kv.v1.ConfirmResponse
-	17, // 41: kv.v1.Raft.ReadIndex:output_type -> kv.v1.ReadIndexResponse
-	19, // 42: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
-	21, // 43: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
-	23, // 44: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
-	30, // 45: kv.v1.Logs.CompareLogs:output_type -> kv.v1.CompareLogsResponse
-	17, // 46: kv.v1.Reads.ReadIndex:output_type -> kv.v1.ReadIndexResponse
-	35, // [35:47] is the sub-list for method output_type
-	23, // [23:35] is the sub-list for method input_type
+	18, // 29: kv.v1.Raft.Join:input_type -> kv.v1.JoinRequest
+	20, // 30: kv.v1.Raft.Removed:input_type -> kv.v1.RemovedRequest
+	22, // 31: kv.v1.Raft.Identify:input_type -> kv.v1.IdentifyRequest
+	29, // 32: kv.v1.Logs.CompareLogs:input_type -> kv.v1.CompareLogsRequest
+	16, // 33: kv.v1.Reads.ReadIndex:input_type -> kv.v1.ReadIndexRequest
+	3,  // 34: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
+	5,  // 35: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
+	7,  // 36: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
+	11, // 37: kv.v1.Raft.InstallSnapshot:output_type -> kv.v1.InstallSnapshotResponse
+	13, // 38: kv.v1.Raft.TimeoutNow:output_type -> kv.v1.TimeoutNowResponse
+	15, // 39: kv.v1.Raft.Confirm:output_type -> kv.v1.ConfirmResponse
+	19, // 40: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
+	21, // 41: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
+	23, // 42: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
+	30, // 43: kv.v1.Logs.CompareLogs:output_type -> kv.v1.CompareLogsResponse
+	17, // 44: kv.v1.Reads.ReadIndex:output_type -> kv.v1.ReadIndexResponse
+	34, // [34:45] is the sub-list for method output_type
+	23, // [23:34] is the sub-list for method input_type
 	23, // [23:23] is the sub-list for extension type_name
 	23, // [23:23] is the sub-list for extension extendee
 	0,  // [0:23] is the sub-list for field type_name

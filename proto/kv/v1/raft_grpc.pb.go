@@ -29,7 +29,6 @@ const (
 	Raft_InstallSnapshot_FullMethodName = "/kv.v1.Raft/InstallSnapshot"
 	Raft_TimeoutNow_FullMethodName      = "/kv.v1.Raft/TimeoutNow"
 	Raft_Confirm_FullMethodName         = "/kv.v1.Raft/Confirm"
-	Raft_ReadIndex_FullMethodName       = "/kv.v1.Raft/ReadIndex"
 	Raft_Join_FullMethodName            = "/kv.v1.Raft/Join"
 	Raft_Removed_FullMethodName         = "/kv.v1.Raft/Removed"
 	Raft_Identify_FullMethodName        = "/kv.v1.Raft/Identify"
@@ -53,9 +52,6 @@ type RaftClient interface {
 	// Confirm asks whether the receiver is still in the leader's term, which makes a linearizable read
 	// safe (6.4 of the thesis). Its streams are like those of AppendEntries.
 	Confirm(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse], error)
-	// ReadIndex returns an index of the leader. Once it has applied that, the caller may serve a
-	// linearizable read.
-	ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error)
 	// Join asks the leader to add the caller as a learner or, if it is a member, to record its
 	// addresses.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
@@ -143,16 +139,6 @@ func (c *raftClient) Confirm(ctx context.Context, opts ...grpc.CallOption) (grpc
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Raft_ConfirmClient = grpc.BidiStreamingClient[ConfirmRequest, ConfirmResponse]
 
-func (c *raftClient) ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ReadIndexResponse)
-	err := c.cc.Invoke(ctx, Raft_ReadIndex_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *raftClient) Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(JoinResponse)
@@ -201,9 +187,6 @@ type RaftServer interface {
 	// Confirm asks whether the receiver is still in the leader's term, which makes a linearizable read
 	// safe (6.4 of the thesis). Its streams are like those of AppendEntries.
 	Confirm(grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]) error
-	// ReadIndex returns an index of the leader. Once it has applied that, the caller may serve a
-	// linearizable read.
-	ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error)
 	// Join asks the leader to add the caller as a learner or, if it is a member, to record its
 	// addresses.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
@@ -238,9 +221,6 @@ func (UnimplementedRaftServer) TimeoutNow(context.Context, *TimeoutNowRequest) (
 }
 func (UnimplementedRaftServer) Confirm(grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]) error {
 	return status.Error(codes.Unimplemented, "method Confirm not implemented")
-}
-func (UnimplementedRaftServer) ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ReadIndex not implemented")
 }
 func (UnimplementedRaftServer) Join(context.Context, *JoinRequest) (*JoinResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Join not implemented")
@@ -346,24 +326,6 @@ func _Raft_Confirm_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Raft_ConfirmServer = grpc.BidiStreamingServer[ConfirmRequest, ConfirmResponse]
 
-func _Raft_ReadIndex_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ReadIndexRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RaftServer).ReadIndex(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Raft_ReadIndex_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RaftServer).ReadIndex(ctx, req.(*ReadIndexRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _Raft_Join_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(JoinRequest)
 	if err := dec(in); err != nil {
@@ -436,10 +398,6 @@ var Raft_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TimeoutNow",
 			Handler:    _Raft_TimeoutNow_Handler,
-		},
-		{
-			MethodName: "ReadIndex",
-			Handler:    _Raft_ReadIndex_Handler,
 		},
 		{
 			MethodName: "Join",
@@ -594,7 +552,8 @@ const (
 //
 // Reads is served on RAFT_PORT, too.
 type ReadsClient interface {
-	// ReadIndex is Raft.ReadIndex on a stream that stays open. It carries one call after the other.
+	// ReadIndex returns an index of the leader. Once it has applied that, the caller may serve a
+	// linearizable read. The stream stays open, and carries one call after the other.
 	ReadIndex(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse], error)
 }
 
@@ -625,7 +584,8 @@ type Reads_ReadIndexClient = grpc.BidiStreamingClient[ReadIndexRequest, ReadInde
 //
 // Reads is served on RAFT_PORT, too.
 type ReadsServer interface {
-	// ReadIndex is Raft.ReadIndex on a stream that stays open. It carries one call after the other.
+	// ReadIndex returns an index of the leader. Once it has applied that, the caller may serve a
+	// linearizable read. The stream stays open, and carries one call after the other.
 	ReadIndex(grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]) error
 }
 

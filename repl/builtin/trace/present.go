@@ -61,7 +61,7 @@ func describePresent(ctx context.Context, env *command.Env, c condition.Conditio
 func allAnswer(c condition.Condition) string { return c.Leader + " leads, and all members answer." }
 
 // describeLinks has the members of a writable cluster try each other, because the condition shows only the leader's
-// links. All is well only if each link has worked. Links stay unknown after Ctrl-C, and at members before 0.8.0.
+// links. All is well only if each link has worked. Links stay unknown after Ctrl-C.
 func describeLinks(ctx context.Context, env *command.Env, c condition.Condition) string {
 	names := condition.Names(c.Members)
 	tried := cluster.CheckLinks(ctx, env, names, names)

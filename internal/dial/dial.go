@@ -152,14 +152,14 @@ func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 
 // unreachable has the innermost reason of a failure, such as "connection refused".
 func unreachable(err error) *kverr.Error {
-	var number syscall.Errno
-	var dns *net.DNSError
+	number, isErrno := errors.AsType[syscall.Errno](err)
+	dns, isDNS := errors.AsType[*net.DNSError](err)
 	switch {
-	case errors.As(err, &number) && IsRefused(number): // Windows has a long sentence for it
+	case isErrno && IsRefused(number): // Windows has a long sentence for it
 		return kverr.ErrUnreachable.Withf("connection refused").WithCause(number)
-	case errors.As(err, &number):
+	case isErrno:
 		return kverr.ErrUnreachable.Withf("%v", number).WithCause(number)
-	case errors.As(err, &dns):
+	case isDNS:
 		return kverr.ErrUnreachable.Withf("DNS lookup failed: %s", dns.Err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return kverr.ErrUnreachable.Withf("connection timed out")

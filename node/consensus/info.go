@@ -224,9 +224,9 @@ func (i *info) LeaderCall(ctx context.Context) (Server, context.Context, context
 // translate turns an error of the library into one of kverr, with its outcome:
 // https://github.com/hashicorp/raft/issues/561.
 func (i *info) translate(err error) error {
-	var known *kverr.Error
+	_, isKnown := errors.AsType[*kverr.Error](err)
 	switch {
-	case err == nil, errors.As(err, &known):
+	case err == nil, isKnown:
 		return err
 	case errors.Is(err, raft.ErrNotLeader):
 		return i.NotLeader()

@@ -190,8 +190,8 @@ func (e *Events) Serve(ctx context.Context, req *kvv1.EventsRequest, header func
 
 // Failure returns an error for an event.
 func Failure(err error) *kvv1.Failure {
-	var known *kverr.Error
-	if !errors.As(err, &known) {
+	known, ok := errors.AsType[*kverr.Error](err)
+	if !ok {
 		known = kverr.ErrInternal.Withf("%v", err)
 	}
 	return kverr.ToFailure(known)

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protodelim"
 
-	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -27,7 +26,7 @@ func (a *api) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.Memb
 			return nil, err
 		}
 	}
-	resp, err := call(ctx, a, kvv1.ClusterServer.Members, new(kvv1.MembersRequest))
+	resp, err := a.call(ctx, kvv1.ClusterServer.Members, new(kvv1.MembersRequest))
 	out := &pb.MemberListResponse{Header: a.header(resp.GetHeader())}
 	for _, s := range resp.GetMembers() {
 		m := s.GetMember()
@@ -41,7 +40,7 @@ func (a *api) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.Memb
 
 // awaitReadIndex makes a linearizable read that needs no grant.
 func (a *api) awaitReadIndex(ctx context.Context) error {
-	_, err := call(ctx, a, kvv1.KVServer.Txn, new(kvv1.TxnRequest))
+	_, err := a.call(ctx, kvv1.KVServer.Txn, new(kvv1.TxnRequest))
 	return err
 }
 
@@ -62,7 +61,8 @@ func (a *api) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.
 	if i < 0 {
 		return nil, cmp.Or(err, rpctypes.ErrGRPCMemberNotFound)
 	}
-	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.RemoveMember, &kvv1.RemoveMemberRequest{Name: list.Members[i].GetName()})
+	req := &kvv1.RemoveMemberRequest{Name: list.Members[i].GetName()}
+	_, err = a.Server.Do(ctx, kvv1.ClusterServer.RemoveMember, req)
 	if len(list.Members) == 1 && errors.Is(err, kverr.ErrUnsafeRemoval) {
 		return nil, rpctypes.ErrGRPCMemberNotEnoughStarted
 	}
@@ -80,7 +80,7 @@ func (a *api) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*p
 		return nil, rpctypes.ErrGRPCMemberNotLearner
 	}
 	req := &kvv1.PromoteMemberRequest{Name: member.GetName()}
-	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.PromoteMember, req)
+	_, err = a.Server.Do(ctx, kvv1.ClusterServer.PromoteMember, req)
 	if errors.Is(err, kverr.ErrNodeUnreachable) && kverr.From(err).Outcome == kverr.NotDone {
 		return nil, rpctypes.ErrGRPCLearnerNotReady
 	}
@@ -94,7 +94,8 @@ func (a *api) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.Move
 	if i < 0 {
 		return nil, cmp.Or(err, rpctypes.ErrGRPCBadLeaderTransferee)
 	}
-	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.TransferLeadership, &kvv1.TransferLeadershipRequest{Name: list.Members[i].GetName()})
+	req := &kvv1.TransferLeadershipRequest{Name: list.Members[i].GetName()}
+	_, err = a.Server.Do(ctx, kvv1.ClusterServer.TransferLeadership, req)
 	return &pb.MoveLeaderResponse{Header: a.currentHeader()}, err
 }
 
@@ -108,7 +109,7 @@ func (a *api) findMember(ctx context.Context, id uint64) (*pb.MemberListResponse
 func (a *api) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	a.awaitOwnWrites(ctx)
 	m, memberErr := a.Member()
-	s, err := call(ctx, a, kvv1.ClusterServer.Status, new(kvv1.StatusRequest))
+	s, err := a.call(ctx, kvv1.ClusterServer.Status, new(kvv1.StatusRequest))
 	if err := cmp.Or(memberErr, err); err != nil {
 		return nil, err
 	}

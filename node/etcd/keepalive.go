@@ -46,7 +46,7 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 		r.resp, r.err = a.keepAlive(ctx, r.lease)
 	}
 	var unanswered atomic.Int32
-	end := receive(a, to, queue, func(req *pb.LeaseKeepAliveRequest) *renewal {
+	end := a.receive(to, queue, func(req *pb.LeaseKeepAliveRequest) *renewal {
 		r := &renewal{lease: req.GetID()}
 		if unanswered.Add(1) > 1 {
 			r.done, r.release, r.began = make(chan struct{}), connlimit.Hold(ctx, renewalBytes), time.Now()
@@ -120,7 +120,7 @@ func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveRespon
 	defer cancel()
 	req := &kvv1.KeepAliveLeaseRequest{Lease: uint64(id)}
 	for {
-		resp, err := call(ctx, a, kvv1.LeasesServer.KeepAliveLease, req)
+		resp, err := a.call(ctx, kvv1.LeasesServer.KeepAliveLease, req)
 		switch {
 		case id == 0 || errors.Is(err, kverr.ErrLeaseNotFound):
 			return &pb.LeaseKeepAliveResponse{Header: a.currentHeader(), ID: id}, nil

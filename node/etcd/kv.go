@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/node/fsm"
-	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -20,7 +19,8 @@ import (
 // Range implements pb.KVServer.
 func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if isGet(r) {
-		resp, err := call(ctx, a, kvv1.KVServer.Get, &kvv1.GetRequest{Key: r.GetKey(), Consistency: a.consistency(ctx, r)})
+		req := &kvv1.GetRequest{Key: r.GetKey(), Consistency: a.consistency(ctx, r)}
+		resp, err := a.call(ctx, kvv1.KVServer.Get, req)
 		return getResponse(resp, a.header(resp.GetHeader())), err
 	}
 	var pages [][]*mvccpb.KeyValue
@@ -77,8 +77,8 @@ func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.
 		last.Kvs, last.More = keyValues(page.GetKvs()), page.GetMore()
 		return send(previous)
 	}
-	return retry(ctx, a, func() (*pb.RangeResponse, error) {
-		err := server.DoStream(ctx, a.Server, kvv1.KVServer.List, req, receive)
+	return a.retry(ctx, func() (*pb.RangeResponse, error) {
+		err := a.Server.DoStream(ctx, kvv1.KVServer.List, req, receive)
 		if err != nil && ctx.Err() != nil && kverr.From(err).Is(kverr.ErrCanceled) {
 			err = context.Cause(ctx)
 		}
@@ -121,7 +121,7 @@ func (a *api) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error
 	if err != nil {
 		return nil, err
 	}
-	resp, err := write(ctx, a, kvv1.KVServer.Put, req, &req.RequestId)
+	resp, err := a.write(ctx, kvv1.KVServer.Put, req, &req.RequestId)
 	return putResponse(resp, a.header(resp.GetHeader())), err
 }
 
@@ -130,7 +130,7 @@ func (a *api) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.De
 	req := deleteRequest(r)
 	ctx, release := untimedIf(ctx, req.GetRange() != nil)
 	defer release()
-	resp, err := write(ctx, a, kvv1.KVServer.Delete, req, &req.RequestId)
+	resp, err := a.write(ctx, kvv1.KVServer.Delete, req, &req.RequestId)
 	out := deleteResponse(resp, a.header(resp.GetHeader()))
 	holdResult(ctx, memoryOf(out.GetPrevKvs()...))
 	return out, err
@@ -144,11 +144,11 @@ func (a *api) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error
 	}
 	var resp *kvv1.TxnResponse
 	if fsm.ReadOnly(req) {
-		resp, err = call(ctx, a, kvv1.KVServer.Txn, req)
+		resp, err = a.call(ctx, kvv1.KVServer.Txn, req)
 	} else {
 		ctx, release := untimedIf(ctx, deletesRange(req))
 		defer release()
-		resp, err = write(ctx, a, kvv1.KVServer.Txn, req, &req.RequestId)
+		resp, err = a.write(ctx, kvv1.KVServer.Txn, req, &req.RequestId)
 	}
 	out := txnResponse(resp, a.header(resp.GetHeader()))
 	holdResult(ctx, resultBytes(out))
@@ -158,7 +158,7 @@ func (a *api) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error
 // Compact implements pb.KVServer.
 func (a *api) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	req := &kvv1.CompactRequest{Revision: uint64(max(r.GetRevision(), 1))}
-	resp, err := write(ctx, a, kvv1.KVServer.Compact, req, &req.RequestId)
+	resp, err := a.write(ctx, kvv1.KVServer.Compact, req, &req.RequestId)
 	if errors.Is(err, kverr.ErrCompacted) && kverr.From(err).Revision == 1 && r.GetRevision() >= 0 { // nothing is compacted yet
 		return &pb.CompactionResponse{Header: a.currentHeader()}, nil
 	}

@@ -22,7 +22,7 @@ func (a *api) awaitCatchUp(ctx context.Context) error {
 	applied, _ := m.Machine.Applied()
 	row, _ := m.Machine.Member(a.Self.GetName())
 	if applied < m.LastIndexAtStart || memberID(row) != memberID(a.Self) {
-		if _, err := retry(ctx, a, func() (any, error) { return nil, m.AwaitReadIndex(ctx) }); err != nil {
+		if _, err := a.retry(ctx, func() (any, error) { return nil, m.AwaitReadIndex(ctx) }); err != nil {
 			return err
 		}
 	}

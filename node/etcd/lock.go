@@ -111,7 +111,7 @@ func (a *api) Observe(r *lockpb.LeaderRequest, to lockpb.Election_ObserveServer)
 	q := queueOf(r.GetName())
 	var sent int64 // the revision at which the last key that was sent was modified
 	for {
-		resp, err := step(to.Context(), a, a.Range, q.first())
+		resp, err := a.step(to.Context(), a.Range, q.first())
 		if err != nil {
 			return err
 		}

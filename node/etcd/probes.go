@@ -74,7 +74,7 @@ func (g *gateway) checkRead(ctx context.Context) error {
 
 // checkVoter fails while a member is joining. Unlike a learner of etcd, a permanent learner serves all requests.
 func (g *gateway) checkVoter(ctx context.Context) error {
-	s, err := call(ctx, g.api, kvv1.ClusterServer.Status, new(kvv1.StatusRequest))
+	s, err := g.api.call(ctx, kvv1.ClusterServer.Status, new(kvv1.StatusRequest))
 	if s.GetRole() == kvv1.Role_ROLE_LEARNER && !s.GetSelf().GetStaysLearner() {
 		return errors.New("not supported for learner")
 	}

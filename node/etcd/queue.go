@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"kv/internal/wait"
-	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -80,7 +79,7 @@ func (a *api) leaseOrNew(ctx context.Context, lease int64) (int64, error) {
 	if lease != 0 {
 		return lease, nil
 	}
-	granted, err := step(ctx, a, a.LeaseGrant, &pb.LeaseGrantRequest{TTL: defaultTTL})
+	granted, err := a.step(ctx, a.LeaseGrant, &pb.LeaseGrantRequest{TTL: defaultTTL})
 	return granted.GetID(), err
 }
 
@@ -90,7 +89,7 @@ func (a *api) leaseOrNew(ctx context.Context, lease int64) (int64, error) {
 // whose key is the first keeps the lock, as if its response were lost: a repetition may have got the lock already.
 func (a *api) join(ctx context.Context, p *place, value []byte) error {
 	ctx = context.WithValue(ctx, lastingKey{}, true)
-	resp, err := step(ctx, a, a.Txn, &pb.TxnRequest{
+	resp, err := a.step(ctx, a.Txn, &pb.TxnRequest{
 		Compare: createdAt(p.key, 0),
 		Success: []*pb.RequestOp{putOp(p.key, value, p.lease), rangeOp(p.first())},
 		Failure: []*pb.RequestOp{rangeOp(&pb.RangeRequest{Key: p.key})},
@@ -114,7 +113,10 @@ func (a *api) join(ctx context.Context, p *place, value []byte) error {
 	if string(value) == string(old.GetValue()) && !a.mayBeLeft(ctx, p, old) {
 		return nil
 	}
-	resp, err = step(ctx, a, a.Txn, &pb.TxnRequest{Compare: createdAt(p.key, p.created), Success: []*pb.RequestOp{putOp(p.key, value, p.lease)}})
+	resp, err = a.step(ctx, a.Txn, &pb.TxnRequest{
+		Compare: createdAt(p.key, p.created),
+		Success: []*pb.RequestOp{putOp(p.key, value, p.lease)},
+	})
 	if resp.GetSucceeded() { // otherwise awaitTurn finds that the key is lost
 		p.written = resp.GetHeader().GetRevision()
 	}
@@ -128,7 +130,7 @@ func (a *api) mayBeLeft(ctx context.Context, p *place, key *mvccpb.KeyValue) boo
 	}
 	then := p.before(p.created)
 	then.Revision = p.created
-	resp, err := step(ctx, a, a.Range, then)
+	resp, err := a.step(ctx, a.Range, then)
 	return err != nil || len(resp.GetKvs()) > 0 // a call that did not wait does not leave
 }
 
@@ -148,13 +150,16 @@ func (a *api) leave(ctx context.Context, p *place) {
 		noneBefore[0].RangeEnd, noneBefore[0].Result = p.end(), pb.Compare_GREATER
 		req = &pb.TxnRequest{Compare: noneBefore, Failure: []*pb.RequestOp{txnOp(&pb.TxnRequest{Compare: createdAt(p.key, p.created), Success: remove})}}
 	}
-	_, _ = step(ctx, a, a.Txn, req) // the key ends with its lease at the latest
+	_, _ = a.step(ctx, a.Txn, req) // the key ends with its lease at the latest
 }
 
 // awaitTurn waits until a key is the first. Each waiter watches only the key before its own.
 func (a *api) awaitTurn(ctx context.Context, p *place) error {
 	for p.held == nil {
-		resp, err := step(ctx, a, a.Txn, &pb.TxnRequest{Compare: createdAt(p.key, p.created), Success: []*pb.RequestOp{rangeOp(p.before(p.created))}})
+		resp, err := a.step(ctx, a.Txn, &pb.TxnRequest{
+			Compare: createdAt(p.key, p.created),
+			Success: []*pb.RequestOp{rangeOp(p.before(p.created))},
+		})
 		switch {
 		case err != nil:
 			return err
@@ -175,7 +180,7 @@ func (a *api) awaitTurn(ctx context.Context, p *place) error {
 // follow passes the changes of a watch to see. It returns nil if the caller has to read the keys again: after see has returned
 // errSeenEnough, or if the watch broke off.
 func (a *api) follow(ctx context.Context, req *kvv1.WatchRequest, see func(*kvv1.Header, *kvv1.Change) error) error {
-	err := server.DoStream(ctx, a.Server, kvv1.KVServer.Watch, req, func(resp *kvv1.WatchResponse) error {
+	err := a.Server.DoStream(ctx, kvv1.KVServer.Watch, req, func(resp *kvv1.WatchResponse) error {
 		for _, change := range resp.GetChanges() {
 			if err := see(resp.GetHeader(), change); err != nil {
 				return err
@@ -195,7 +200,9 @@ func (a *api) follow(ctx context.Context, req *kvv1.WatchRequest, see func(*kvv1
 }
 
 // step makes one request of a call that has no timeout as a whole.
-func step[Req, Resp any](ctx context.Context, a *api, method func(context.Context, Req) (Resp, error), req Req) (Resp, error) {
+func (a *api) step[Req, Resp any](
+	ctx context.Context, method func(context.Context, Req) (Resp, error), req Req,
+) (Resp, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout())
 	defer cancel()
 	return method(context.WithValue(ctx, callKey{}, ctx), req)

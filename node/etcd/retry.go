@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/internal/requestid"
-	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -24,7 +23,7 @@ func (a *api) timeout() time.Duration { return 5*time.Second + 2*a.ElectionTimeo
 // retry repeats an attempt while it fails because the leader changes. When the timeout has passed since the first
 // failure, ctx ends or this member has stopped, it returns the error of the last attempt. The first attempt does not count:
 // a large deletion may take longer than the timeout.
-func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, error) {
+func (a *api) retry[T any](ctx context.Context, attempt func() (T, error)) (T, error) {
 	var failed time.Time
 	pauses := &backoff.ExponentialBackOff{InitialInterval: 2 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: 50 * time.Millisecond}
 	result, err := backoff.Retry(ctx, func() (T, error) {
@@ -60,12 +59,16 @@ type response interface {
 }
 
 // call makes a call that may be repeated. method is a method of a service, such as kvv1.KVServer.Get.
-func call[S any, Req proto.Message, Resp response](ctx context.Context, a *api, method func(S, context.Context, Req) (Resp, error), req Req) (Resp, error) {
-	return retry(ctx, a, func() (Resp, error) { return server.Do(ctx, a.Server, method, req) })
+func (a *api) call[S any, Req proto.Message, Resp response](
+	ctx context.Context, method func(S, context.Context, Req) (Resp, error), req Req,
+) (Resp, error) {
+	return a.retry(ctx, func() (Resp, error) { return a.Server.Do(ctx, method, req) })
 }
 
 // write makes a write exactly once. It sets the field of req by which the store recognizes a repetition.
-func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api, method func(S, context.Context, Req) (Resp, error), req Req, field **kvv1.RequestID) (Resp, error) {
+func (a *api) write[S any, Req proto.Message, Resp response](
+	ctx context.Context, method func(S, context.Context, Req) (Resp, error), req Req, field **kvv1.RequestID,
+) (Resp, error) {
 	var none Resp
 	var id requestid.ID
 	if err := a.beginWrite(ctx, &id); err != nil {
@@ -79,7 +82,7 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 		for {
 			id.Fill(*field)
 			sending, release := a.attemptContext(ctx)
-			resp, err := server.Do(sending, a.Server, method, req)
+			resp, err := a.Server.Do(sending, method, req)
 			release()
 			if err != nil && kverr.From(err).Outcome == kverr.Unknown {
 				unknown = true
@@ -91,9 +94,9 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 		}
 	}
 	if a.FailInterruptedWrites {
-		return failInterrupted(ctx, a, attempt)
+		return a.failInterrupted(ctx, attempt)
 	}
-	resp, err := retry(ctx, a, attempt)
+	resp, err := a.retry(ctx, attempt)
 	switch {
 	case err == nil:
 		a.noteWrite(resp.GetHeader().GetAppliedIndex())
@@ -122,7 +125,7 @@ func (a *api) attemptContext(ctx context.Context) (_ context.Context, release fu
 // failInterrupted makes a write as etcd does: if it meets a change of the leader, it times out, and the client cannot know
 // whether it happened. The first such write through this member does happen, and so does every second one after it. That
 // way one failover shows both outcomes. The error comes once there is a leader again, and not after etcd's 7 s.
-func failInterrupted[Resp response](ctx context.Context, a *api, attempt func() (Resp, error)) (Resp, error) {
+func (a *api) failInterrupted[Resp response](ctx context.Context, attempt func() (Resp, error)) (Resp, error) {
 	var none Resp
 	resp, err := attempt()
 	if err == nil {
@@ -132,7 +135,7 @@ func failInterrupted[Resp response](ctx context.Context, a *api, attempt func() 
 		return resp, err
 	}
 	if a.interrupted.Add(1)%2 == 1 {
-		_, err = retry(ctx, a, attempt)
+		_, err = a.retry(ctx, attempt)
 	} else {
 		err = a.awaitReadIndex(ctx)
 	}

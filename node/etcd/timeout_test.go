@@ -51,7 +51,7 @@ func TestDeletionOfARangeIsUntimed(t *testing.T) {
 func TestRetryAfterALongAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, attempts := new(api), 0
-		_, err := retry(t.Context(), a, func() (any, error) {
+		_, err := a.retry(t.Context(), func() (any, error) {
 			if attempts++; attempts == 1 {
 				time.Sleep(time.Minute)
 			}

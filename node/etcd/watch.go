@@ -70,7 +70,7 @@ func (a *api) Watch(to pb.Watch_WatchServer) error {
 		}
 	}()
 	requests := make(chan *pb.WatchRequest)
-	end := receive(a, to, requests, func(req *pb.WatchRequest) *pb.WatchRequest { return req })
+	end := a.receive(to, requests, func(req *pb.WatchRequest) *pb.WatchRequest { return req })
 	for err == nil {
 		var again <-chan time.Time
 		if s.wanted != 0 { // changes of other keys do not wake the group

@@ -45,7 +45,7 @@ func (r *Replicator) HandleAppend(ctx context.Context, in *kvv1.AppendEntriesReq
 		busy = func() *raft.AppendEntriesResponse { return r.answerForRaft(req) }
 	}
 	r.member.Received(req)
-	resp, err := deliver(ctx, r, req, nil, busy)
+	resp, err := r.deliver(ctx, req, nil, busy)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (r *Replicator) unlockLog() { <-r.logTurn }
 // not answered after Timeouts.Busy, the result of busy is the answer, unless busy or its result is nil.
 //
 // Raft never receives a request that it had not taken when deliver returned.
-func deliver[Resp any](ctx context.Context, r *Replicator, req any, data io.Reader, busy func() *Resp) (*Resp, error) {
+func (r *Replicator) deliver[Resp any](ctx context.Context, req any, data io.Reader, busy func() *Resp) (*Resp, error) {
 	answers := make(chan raft.RPCResponse, 1) // buffered, so that Raft never waits
 	requests := r.requests                    // nil once Raft has taken the request
 	var busyCh <-chan time.Time

@@ -81,7 +81,7 @@ func (r *Replicator) HandleSnapshot(ctx context.Context, h *kvv1.SnapshotHeader,
 		out.Reason = fmt.Sprintf("I already have the log up to index %d", req.LastLogIndex)
 		return out, nil
 	}
-	resp, err := deliver[raft.InstallSnapshotResponse](ctx, r, req, data, nil)
+	resp, err := r.deliver[raft.InstallSnapshotResponse](ctx, req, data, nil)
 	if err != nil || resp.Success { // Raft ignores the snapshot of a leader that was replaced
 		r.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: raft.ServerID(req.ID), Index: req.LastLogIndex, Term: req.LastLogTerm, Bytes: req.Size, Err: err})
 	}
@@ -103,5 +103,5 @@ func (r *Replicator) hasLog(ctx context.Context, snapshot *raft.InstallSnapshotR
 		RPCHeader: snapshot.RPCHeader, Term: snapshot.Term, PrevLogEntry: snapshot.LastLogIndex, PrevLogTerm: snapshot.LastLogTerm,
 	}
 	r.member.Received(req)
-	return deliver[raft.AppendEntriesResponse](ctx, r, req, nil, nil)
+	return r.deliver[raft.AppendEntriesResponse](ctx, req, nil, nil)
 }

@@ -74,7 +74,7 @@ func (r *Replicator) HandleVote(ctx context.Context, in *kvv1.RequestVoteRequest
 	req.Addr = fmt.Appendf(nil, "%s %s", req.ID, req.Addr)
 	req.ID = []byte(r.member.Candidate(string(req.ID), req.LastLogIndex, req.LastLogTerm))
 	lastIndex, lastTerm := r.cfg.LastEntry()
-	resp, err := deliver[raft.RequestVoteResponse](ctx, r, req, nil, nil)
+	resp, err := r.deliver[raft.RequestVoteResponse](ctx, req, nil, nil)
 	if err != nil {
 		answered(VoteAnswer{Err: err})
 		return nil, err
@@ -143,7 +143,7 @@ func (r *Replicator) HandlePreVote(ctx context.Context, in *kvv1.RequestPreVoteR
 	})
 	req.ID = []byte(r.member.Candidate(string(req.ID), req.LastLogIndex, req.LastLogTerm))
 	lastIndex, lastTerm := r.cfg.LastEntry()
-	resp, err := deliver[raft.RequestPreVoteResponse](ctx, r, req, nil, nil)
+	resp, err := r.deliver[raft.RequestPreVoteResponse](ctx, req, nil, nil)
 	if err != nil {
 		answered(VoteAnswer{Err: err})
 		return nil, err
@@ -186,7 +186,7 @@ func (r *Replicator) HandleTimeoutNow(ctx context.Context, in *kvv1.TimeoutNowRe
 	}
 	req := &raft.TimeoutNowRequest{RPCHeader: callerFromProto(in.GetCaller())}
 	r.cfg.Observer.TimeoutNow(raft.ServerID(req.ID))
-	resp, err := deliver[raft.TimeoutNowResponse](ctx, r, req, nil, nil)
+	resp, err := r.deliver[raft.TimeoutNowResponse](ctx, req, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -202,6 +202,6 @@ func (r *Replicator) Campaign(ctx context.Context) error {
 	if err := r.member.DiskError(); err != nil {
 		return fmt.Errorf("start election: %w", err)
 	}
-	_, err := deliver[raft.TimeoutNowResponse](ctx, r, &raft.TimeoutNowRequest{RPCHeader: r.header()}, nil, nil)
+	_, err := r.deliver[raft.TimeoutNowResponse](ctx, &raft.TimeoutNowRequest{RPCHeader: r.header()}, nil, nil)
 	return err
 }

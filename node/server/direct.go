@@ -26,7 +26,9 @@ func (s *Server) Stopping() context.Context { return s.gate.Stopping }
 
 // Do passes a request through the gate to a unary method, such as kvv1.KVServer.Put. The response must not be
 // modified. Errors are those of package kverr.
-func Do[S any, Req, Resp proto.Message](ctx context.Context, s *Server, method func(S, context.Context, Req) (Resp, error), req Req) (Resp, error) {
+func (s *Server) Do[S any, Req, Resp proto.Message](
+	ctx context.Context, method func(S, context.Context, Req) (Resp, error), req Req,
+) (Resp, error) {
 	service, missing := s.implementation(req)
 	gate := *s.gate
 	gate.ClusterVersion = nil // long transactions are only for kv's own API
@@ -42,7 +44,10 @@ func Do[S any, Req, Resp proto.Message](ctx context.Context, s *Server, method f
 
 // DoStream is Do for a method with many responses, such as kvv1.KVServer.List. It passes them to send, and returns
 // the error of send as it is.
-func DoStream[S any, Req proto.Message, Resp any](ctx context.Context, s *Server, method func(S, Req, grpc.ServerStreamingServer[Resp]) error, req Req, send func(*Resp) error) error {
+func (s *Server) DoStream[S any, Req proto.Message, Resp any](
+	ctx context.Context, method func(S, Req, grpc.ServerStreamingServer[Resp]) error,
+	req Req, send func(*Resp) error,
+) error {
 	service, missing := s.implementation(req)
 	to := LocalStream{Ctx: ctx, Send: func(m any) error { return send(m.(*Resp)) }}
 	return s.gate.stream(to, missing, func(to *responseStream) error {

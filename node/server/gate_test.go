@@ -46,9 +46,9 @@ var adapters = map[string]adapter{
 	},
 	"direct": func(t *testing.T, s *server.Server, _ *grpc.ClientConn, c *kvv1.Call) (err error) {
 		if c.GetPut() != nil {
-			_, err = server.Do(newContext(t), s, kvv1.KVServer.Put, c.GetPut())
+			_, err = s.Do(newContext(t), kvv1.KVServer.Put, c.GetPut())
 		} else {
-			_, err = server.Do(newContext(t), s, kvv1.KVServer.Get, c.GetGet())
+			_, err = s.Do(newContext(t), kvv1.KVServer.Get, c.GetGet())
 		}
 		return err
 	},

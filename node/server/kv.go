@@ -56,22 +56,22 @@ func NewKV(cfg KVConfig, g *Gate) *KV {
 
 // Put implements kvv1.KVServer.
 func (s *KV) Put(ctx context.Context, req *kvv1.PutRequest) (*kvv1.PutResponse, error) {
-	return unary(ctx, s, req, new(kvv1.PutResponse))
+	return s.unary(ctx, req, new(kvv1.PutResponse))
 }
 
 // Get implements kvv1.KVServer.
 func (s *KV) Get(ctx context.Context, req *kvv1.GetRequest) (*kvv1.GetResponse, error) {
-	return unary(ctx, s, req, new(kvv1.GetResponse))
+	return s.unary(ctx, req, new(kvv1.GetResponse))
 }
 
 // Delete implements kvv1.KVServer.
 func (s *KV) Delete(ctx context.Context, req *kvv1.DeleteRequest) (*kvv1.DeleteResponse, error) {
-	return unary(ctx, s, req, new(kvv1.DeleteResponse))
+	return s.unary(ctx, req, new(kvv1.DeleteResponse))
 }
 
 // Txn implements kvv1.KVServer.
 func (s *KV) Txn(ctx context.Context, req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
-	return unary(ctx, s, req, new(kvv1.TxnResponse))
+	return s.unary(ctx, req, new(kvv1.TxnResponse))
 }
 
 // Revert implements kvv1.KVServer.
@@ -81,7 +81,7 @@ func (s *KV) Revert(ctx context.Context, req *kvv1.RevertRequest) (*kvv1.RevertR
 			return nil, err
 		}
 	}
-	resp, err := unary(ctx, s, req, new(kvv1.RevertResponse))
+	resp, err := s.unary(ctx, req, new(kvv1.RevertResponse))
 	if errors.Is(err, kverr.ErrCompacted) {
 		err = errCompacted(s.Machine.Compacted(fsm.KeyRange(string(req.GetKey()))))
 	}
@@ -106,17 +106,17 @@ func (s *KV) refuseLeased(ctx context.Context, req *kvv1.RevertRequest) error {
 
 // Compact implements kvv1.KVServer.
 func (s *KV) Compact(ctx context.Context, req *kvv1.CompactRequest) (*kvv1.CompactResponse, error) {
-	return unary(ctx, s, req, new(kvv1.CompactResponse))
+	return s.unary(ctx, req, new(kvv1.CompactResponse))
 }
 
 // GrantLease implements a method of kvv1.LeasesServer.
 func (s *KV) GrantLease(ctx context.Context, req *kvv1.GrantLeaseRequest) (*kvv1.GrantLeaseResponse, error) {
-	return unary(ctx, s, req, new(kvv1.GrantLeaseResponse))
+	return s.unary(ctx, req, new(kvv1.GrantLeaseResponse))
 }
 
 // RevokeLease implements a method of kvv1.LeasesServer.
 func (s *KV) RevokeLease(ctx context.Context, req *kvv1.RevokeLeaseRequest) (*kvv1.RevokeLeaseResponse, error) {
-	return unary(ctx, s, req, new(kvv1.RevokeLeaseResponse))
+	return s.unary(ctx, req, new(kvv1.RevokeLeaseResponse))
 }
 
 // Watch implements kvv1.KVServer.
@@ -135,7 +135,7 @@ func (s *KV) Stream(to grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamR
 }
 
 // unary executes a unary call, as a batch of one, and fills in resp.
-func unary[Resp proto.Message](ctx context.Context, s *KV, req wire.Message, resp Resp) (Resp, error) {
+func (s *KV) unary[Resp proto.Message](ctx context.Context, req wire.Message, resp Resp) (Resp, error) {
 	c := &call{request: req, caller: auth.CallerOf(ctx), size: req.SizeVT()}
 	if isRead(req) {
 		s.read(ctx, []*call{c})

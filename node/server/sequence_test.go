@@ -105,7 +105,7 @@ type request func(context.Context, *server.Server) (proto.Message, error)
 
 func unaryRequest[Req, Resp proto.Message](method func(*server.KV, context.Context, Req) (Resp, error), req Req) request {
 	return func(ctx context.Context, s *server.Server) (proto.Message, error) {
-		resp, err := server.Do(ctx, s, method, req)
+		resp, err := s.Do(ctx, method, req)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +143,7 @@ func (c choices) request() request {
 	default:
 		req := c.list()
 		return func(ctx context.Context, s *server.Server) (resp proto.Message, err error) {
-			err = server.DoStream(ctx, s, kvv1.KVServer.List, req, func(page *kvv1.ListResponse) error {
+			err = s.DoStream(ctx, kvv1.KVServer.List, req, func(page *kvv1.ListResponse) error {
 				resp = page
 				return nil
 			})

@@ -115,7 +115,9 @@ type call struct {
 }
 
 // invoke makes one of Raft's unary calls, within c.timeout.
-func invoke[Req, Resp any](t *Transport, c call, method func(kvv1.RaftClient, context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (Resp, error) {
+func (t *Transport) invoke[Req, Resp any](
+	c call, method func(kvv1.RaftClient, context.Context, Req, ...grpc.CallOption) (Resp, error), req Req,
+) (Resp, error) {
 	var none Resp
 	p, err := t.reach(c)
 	if err != nil {

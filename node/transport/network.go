@@ -32,7 +32,8 @@ func (n network) Link(id raft.ServerID, address raft.ServerAddress, wait time.Du
 }
 
 func (n network) RequestVote(id raft.ServerID, address raft.ServerAddress, r *kvv1.RequestVoteRequest) (*kvv1.RequestVoteResponse, error) {
-	return invoke(n.t, call{name: "request vote", id: id, target: address, timeout: n.t.cfg.ElectionTimeout}, kvv1.RaftClient.RequestVote, r)
+	c := call{name: "request vote", id: id, target: address, timeout: n.t.cfg.ElectionTimeout}
+	return n.t.invoke(c, kvv1.RaftClient.RequestVote, r)
 }
 
 func (n network) RequestPreVote(id raft.ServerID, address raft.ServerAddress, r *kvv1.RequestPreVoteRequest) (*kvv1.RequestPreVoteResponse, error) {
@@ -42,12 +43,13 @@ func (n network) RequestPreVote(id raft.ServerID, address raft.ServerAddress, r 
 		return nil, err
 	}
 	p.pooled.Connect()
-	return invoke(n.t, call{name: "request pre-vote", id: id, target: address, timeout: n.t.cfg.ElectionTimeout}, kvv1.RaftClient.RequestPreVote, r)
+	c := call{name: "request pre-vote", id: id, target: address, timeout: n.t.cfg.ElectionTimeout}
+	return n.t.invoke(c, kvv1.RaftClient.RequestPreVote, r)
 }
 
 func (n network) TimeoutNow(id raft.ServerID, address raft.ServerAddress, r *kvv1.TimeoutNowRequest) (*kvv1.TimeoutNowResponse, error) {
 	c := call{name: "timeout now", id: id, target: address, timeout: n.t.cfg.ElectionTimeout, mark: new(kverr.SentMark)}
-	resp, err := invoke(n.t, c, kvv1.RaftClient.TimeoutNow, r)
+	resp, err := n.t.invoke(c, kvv1.RaftClient.TimeoutNow, r)
 	if err != nil && !c.mark.Sent() {
 		return nil, fmt.Errorf("%w: %w", replication.ErrNotSent, err)
 	}

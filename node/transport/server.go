@@ -60,7 +60,7 @@ func (s *service) AppendEntries(stream grpc.BidiStreamingServer[kvv1.AppendEntri
 	if incoming(stream.Context(), kvv1.PipelineKey) != "" {
 		return s.servePipeline(stream)
 	}
-	return servePooled(s.t, stream, s.appendEntries)
+	return servePooled(stream, s.appendEntries)
 }
 
 // servePipeline answers the appends of a pipeline in their order.
@@ -104,22 +104,22 @@ func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesReque
 
 // RequestVote implements kvv1.RaftServer.
 func (s *service) RequestVote(ctx context.Context, in *kvv1.RequestVoteRequest) (*kvv1.RequestVoteResponse, error) {
-	return serveUnary(ctx, s, in, s.t.replicator.HandleVote)
+	return s.serveUnary(ctx, in, s.t.replicator.HandleVote)
 }
 
 // RequestPreVote implements kvv1.RaftServer.
 func (s *service) RequestPreVote(ctx context.Context, in *kvv1.RequestPreVoteRequest) (*kvv1.RequestPreVoteResponse, error) {
-	return serveUnary(ctx, s, in, s.t.replicator.HandlePreVote)
+	return s.serveUnary(ctx, in, s.t.replicator.HandlePreVote)
 }
 
 // TimeoutNow implements kvv1.RaftServer.
 func (s *service) TimeoutNow(ctx context.Context, in *kvv1.TimeoutNowRequest) (*kvv1.TimeoutNowResponse, error) {
-	return serveUnary(ctx, s, in, s.t.replicator.HandleTimeoutNow)
+	return s.serveUnary(ctx, in, s.t.replicator.HandleTimeoutNow)
 }
 
 // serveUnary checks the sender of one of Raft's unary calls, and has handle answer it.
-func serveUnary[Req interface{ GetCaller() *kvv1.Caller }, Resp any](
-	ctx context.Context, s *service, in Req, handle func(context.Context, Req) (*Resp, error),
+func (s *service) serveUnary[Req interface{ GetCaller() *kvv1.Caller }, Resp any](
+	ctx context.Context, in Req, handle func(context.Context, Req) (*Resp, error),
 ) (*Resp, error) {
 	if err := s.checkSender(ctx, in.GetCaller()); err != nil {
 		return nil, kverr.ToStatus(err)
@@ -146,7 +146,7 @@ func (s *service) checkSender(ctx context.Context, c *kvv1.Caller) error {
 
 // Confirm implements kvv1.RaftServer.
 func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, kvv1.ConfirmResponse]) error {
-	return servePooled(s.t, stream, func(ctx context.Context, in *kvv1.ConfirmRequest) (*kvv1.ConfirmResponse, error) {
+	return servePooled(stream, func(ctx context.Context, in *kvv1.ConfirmRequest) (*kvv1.ConfirmResponse, error) {
 		if err := s.t.cfg.checkSuspended(); err != nil {
 			return nil, err
 		}

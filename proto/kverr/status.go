@@ -14,11 +14,11 @@ import (
 // From returns err as an entry: itself if it is one, ErrTimeout and ErrCanceled for the errors of a
 // context, and otherwise ErrInternal with err as its cause. From(nil) is nil.
 func From(err error) *Error {
-	var e *Error
+	e, isEntry := errors.AsType[*Error](err)
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &e):
+	case isEntry:
 		return e
 	case errors.Is(err, context.DeadlineExceeded):
 		return ErrTimeout
@@ -86,9 +86,9 @@ func FromStatus(err error) *Error {
 	if err == nil {
 		return nil
 	}
-	var e *Error
+	_, isEntry := errors.AsType[*Error](err)
 	s, ok := status.FromError(err)
-	if !ok || errors.As(err, &e) { // an entry may have a status as its cause, never the other way around
+	if !ok || isEntry { // an entry may have a status as its cause, never the other way around
 		return From(err)
 	}
 	for _, d := range s.Details() {

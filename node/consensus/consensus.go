@@ -163,6 +163,7 @@ func (c *Consensus) Start() error {
 	if err := c.library.transport.CheckAlone(); err != nil {
 		return err
 	}
+	c.announce()
 	c.tasks.spawn(func(context.Context) { c.batcher.run(c.proposing) })
 	c.tasks.spawn(c.reads.leading.run)
 	c.tasks.spawn(c.reads.following.run)

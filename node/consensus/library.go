@@ -151,8 +151,8 @@ func (l *library) raftConfig(leadership chan<- bool) *raft.Config {
 	// The library's default is half as long. But without its unsafe heartbeat handler
 	// (Replicator.SetHeartbeatHandler) a follower that syncs its disk answers late.
 	conf.LeaderLeaseTimeout = l.cfg.HeartbeatTimeout
-	// The library repeats the commit index that often, for followers that have restarted. Others
-	// learn it from Replicator.Committed.
+	// The library repeats the commit index that often. That matters only if the message of Replicator.Committed or
+	// Replicator.Restarted is lost.
 	conf.CommitTimeout = l.cfg.HeartbeatTimeout / 4
 	// Entries are batches already, and the library reads as many from the disk for an append, whatever their size. A
 	// follower that lacks more gets them from the replicator's pipeline.

@@ -50,11 +50,14 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		args.Entries = nil
 	}
 	if err := r.replicate(ctx, f, target, args, resp); err != nil {
-		r.awaitReturn(ctx, f, func() { // a follower that cannot answer may still receive
+		restarted := r.awaitReturn(ctx, f, func() { // a follower that cannot answer may still receive
 			if link := f.lastLink(); link != nil {
 				r.openPipeline(f, link, args.PrevLogEntry, args.PrevLogTerm)
 			}
 		})
+		if restarted && r.leads(args.Term) && r.member.Address(id) == target {
+			return r.AppendEntries(id, target, args, resp) // after an error, Raft may wait for two commit timeouts
+		}
 		return err
 	}
 	if now := r.member.Address(id); now != "" && now != target {

@@ -70,6 +70,8 @@ type follower struct {
 	setbacks setbacks
 	idle     wait.Mutex // held during an append that has a commit index and no entries
 
+	restarted chan struct{} // buffered by one: the follower has restarted, and there is a connection to it
+
 	mu sync.Mutex // guards all below
 	// link is that of Raft's last call, nil before the first that got one.
 	link  Link
@@ -250,7 +252,7 @@ func (fs *followers) in(term uint64, id raft.ServerID) *follower {
 	if old != nil && old.term == term {
 		return old
 	}
-	f := &follower{id: id, term: term}
+	f := &follower{id: id, term: term, restarted: make(chan struct{}, 1)}
 	f.Tried = time.Now()
 	if old != nil && old.term > term {
 		return f

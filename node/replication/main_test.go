@@ -78,6 +78,8 @@ func (l directLink) Snapshot(ctx context.Context, h *kvv1.SnapshotHeader, data i
 
 func (directLink) Reset() {}
 
+func (directLink) Redial() bool { return true }
+
 type directStream struct {
 	ctx  context.Context
 	to   *Replicator

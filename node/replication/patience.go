@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"kv/internal/wait"
 	"kv/node/clock"
 )
 
@@ -138,15 +137,21 @@ func (r *Replicator) answers(f *follower) bool {
 
 // awaitReturn holds back the error of a call until the follower answers heartbeats. With each failure Raft doubles its
 // pause before the next attempt, up to 10 s, and a follower that is back would wait that long for its entries.
-// Meanwhile it calls resend as often as an append would time out.
-func (r *Replicator) awaitReturn(ctx context.Context, f *follower, resend func()) {
+// Meanwhile it calls resend as often as an append would time out. It reports whether the wait has ended because
+// the follower has restarted.
+func (r *Replicator) awaitReturn(ctx context.Context, f *follower, resend func()) (restarted bool) {
 	for resent := (time.Time{}); r.replicatesTo(f) && !r.answers(f); {
 		if time.Since(resent) > r.Timeouts.Append {
 			resent = time.Now()
 			resend()
 		}
-		if !wait.Sleep(ctx, r.cfg.HeartbeatTimeout/20) {
-			return
+		select {
+		case <-time.After(r.cfg.HeartbeatTimeout / 20):
+		case <-f.restarted:
+			return true
+		case <-ctx.Done():
+			return false
 		}
 	}
+	return false
 }

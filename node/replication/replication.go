@@ -69,6 +69,9 @@ type Link interface {
 	Snapshot(ctx context.Context, h *kvv1.SnapshotHeader, data io.Reader, progress func()) (*kvv1.InstallSnapshotResponse, error)
 	// Reset discards what Append, Pipeline and Snapshot have not delivered, and connects anew.
 	Reset()
+	// Redial ends the pauses between attempts to connect. It reports whether Signal has a connection within a heartbeat
+	// timeout.
+	Redial() bool
 }
 
 // Stream carries appends to a follower, and one answer to each in their order.

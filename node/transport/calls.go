@@ -28,6 +28,27 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, &kvv1.ConfirmRequest{Term: term})
 }
 
+// Announce makes one call to a node, which thereby admits this process. The answer does not matter. The call has a
+// connection of its own, because one of the usual connections would stay open for minutes, or keep dialing a dead node.
+func (t *Transport) Announce(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) {
+	if t.cfg.checkSuspended() != nil {
+		return
+	}
+	conn, err := t.peers.dial(id, &peer{address: t.contacts.address(id, addr)}, t.cfg.deadAfter())
+	if err != nil {
+		return
+	}
+	defer func() { _ = conn.Close() }()
+	ctx, cancel := t.cfg.Clock.WithTimeout(ctx, t.cfg.ElectionTimeout)
+	defer cancel()
+	stream, err := kvv1.NewRaftClient(conn).Confirm(ctx)
+	if err != nil {
+		return
+	}
+	_ = stream.Send(&kvv1.ConfirmRequest{Term: t.replicator.Term()}) // Recv fails if this has failed
+	_, _ = stream.Recv()
+}
+
 // Join sends a member's own request to join, or to record its addresses, to the leader.
 func (t *Transport) Join(ctx context.Context, id raft.ServerID, addr raft.ServerAddress, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
 	c := call{name: "join", id: id, target: addr}

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
@@ -96,6 +97,17 @@ func (c *peerConn) reset() {
 		_ = tcp.SetLinger(0)
 	}
 	_ = (*socket).Close()
+}
+
+// awaitReady connects if necessary, and reports whether calls can be made before ctx ends.
+func (c *peerConn) awaitReady(ctx context.Context) bool {
+	for state := c.GetState(); state != connectivity.Ready; state = c.GetState() {
+		c.Connect()
+		if !c.WaitForStateChange(ctx, state) {
+			return false
+		}
+	}
+	return true
 }
 
 // resetIfMisdirected resets the connection if err says that it may lead to another node than the peer. The next one

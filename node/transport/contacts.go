@@ -75,6 +75,7 @@ func (t *Transport) admitProcess(id raft.ServerID, caller process) error {
 			return nil, kverr.ErrDuplicate.Withf("%s already runs at %s: one of the two data directories is a copy of the other; run only the one with the newer data", id, address)
 		}
 		t.contacts.set(id, contact{caller, configured})
+		t.replicator.Restarted(id)
 		return nil, nil
 	})
 	return err

@@ -105,3 +105,12 @@ func (l link) Snapshot(ctx context.Context, h *kvv1.SnapshotHeader, data io.Read
 }
 
 func (l link) Reset() { l.to.bulk.reset() }
+
+func (l link) Redial() bool {
+	for _, conn := range []*peerConn{l.to.pooled, l.to.control, l.to.bulk} {
+		conn.ResetConnectBackoff()
+	}
+	ctx, cancel := l.t.cfg.Clock.WithTimeout(l.t.calls.context(), l.t.cfg.HeartbeatTimeout)
+	defer cancel()
+	return l.to.pooled.awaitReady(ctx)
+}

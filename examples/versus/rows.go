@@ -74,7 +74,7 @@ var commandRows = []row{
 	{kv: "kv export - k/", etcd: "etcdctl get k/ --prefix -w json"},
 	{kv: "kv backup -", etcd: "etcdctl get k/ --prefix -w json"},
 	{kv: "kv backup all.kv -full -force", etcd: "etcdctl snapshot save all.db"},
-	{kv: "kv compare k/ -prefix -rev $((REV+1)) || test $? = 1"},
+	{kv: "kv compare k/ -prefix -rev $REV || test $? = 1"},
 	{kv: "kv watch k/ -from-rev $((REV+1)) -count $N",
 		etcd: `first $((3*N)) "$ETCDCTL" watch k/ --prefix --rev $((REV+1))`},
 	{kv: "kv watch k/ -state -count 1 -run 'wc -l'"},
@@ -85,7 +85,7 @@ var commandRows = []row{
 	{kv: "kv status -all", etcd: "etcdctl endpoint status --cluster"},
 	{kv: "kv health", etcd: "etcdctl endpoint health --cluster"},
 	{kv: "kv diff", etcd: "etcdctl endpoint hashkv --cluster"},
-	{kv: "kv ping"}, {kv: "kv snapshot"}, {kv: "kv settings"}, {kv: "kv explain other 1"}, {kv: "kv transfer"},
+	{kv: "kv ping"}, {kv: "kv put other 1; kv snapshot"}, {kv: "kv settings"}, {kv: "kv explain other 1"}, {kv: "kv transfer"},
 	{kv: "kv events"}, {kv: "kv log"}, {kv: "kv timeline"}, {kv: "kv why election"},
 	{kv: "m=$(kv leader); kv demote $m -y; kv promote $m"},
 
@@ -123,7 +123,7 @@ var commandRows = []row{
 	{kv: "kv source expect.kv", size: 1000,
 		given: keys + "; each 'set v = get \"&\"; expect get \"&\" == $v' >expect.kv"},
 	{kv: "! kv repl -f huge.kv", size: 2000, // kv refuses the transaction
-		given: `printf 'txn\n%s\ncommit\n' "$(seq -f 'put %g v' $((N+128)))" >huge.kv`},
+		given: `printf 'txn\n%s\ncommit\n' "$(seq -f 'put %g v' $((N+10000)))" >huge.kv`},
 	{kv: scriptRow, size: 100_000, growth: 5, given: "each 'put \"&\" v' >puts.kv"},
 
 	{kv: `kv get "$KEY" -raw`, etcd: `etcdctl get "$KEY" --print-value-only`, secured: true},

@@ -11,7 +11,7 @@ const (
 	maxText       = 16 << 20 // bytes of a transaction, and of the variables in one command; the largest value
 	maxKept       = 64 << 20 // bytes of an answer that set or expect keeps, and of all variables
 	maxPlainWord  = 2 << 20  // bytes of an answer that may be pasted into code; above the default limit of a value
-	maxBlockLines = 10_000   // far above the limit of a cluster, which is 128 operations in a branch by default
+	maxBlockLines = 10_000   // as many as a cluster allows in a branch by default
 )
 
 // checkLimits refuses a statement, or the lines of a transaction, before their variables are put in.

@@ -116,21 +116,17 @@ type Lease struct {
 // Leases returns the leases by ID. One that is granted or ends during the call may be missing.
 // Errors: those of an unavailable cluster.
 func (c *Client) Leases(ctx context.Context) ([]Lease, error) {
-	return c.allLeases(etcd.ListingLeases(ctx, false))
+	return c.allLeases(etcd.ListingLeases(ctx, false), leaseOf)
 }
 
 // LeaseIDs is Leases for a caller that needs only the IDs. On etcd, it saves a request for each lease.
 func (c *Client) LeaseIDs(ctx context.Context) ([]LeaseID, error) {
-	leases, err := c.allLeases(etcd.ListingLeases(ctx, true))
-	var ids []LeaseID
-	for _, l := range leases {
-		ids = append(ids, l.ID)
-	}
-	return ids, err
+	idOf := func(l *kvv1.LeaseStatus) LeaseID { return LeaseID(l.GetLease()) }
+	return c.allLeases(etcd.ListingLeases(ctx, true), idOf)
 }
 
-func (c *Client) allLeases(ctx context.Context) ([]Lease, error) {
-	var all []Lease
+func (c *Client) allLeases[T any](ctx context.Context, convert func(*kvv1.LeaseStatus) T) ([]T, error) {
+	var all []T
 	for after, more := uint64(0), true; more; {
 		page, err := c.listLeases(ctx, &kvv1.ListLeasesRequest{After: after})
 		if err != nil {
@@ -138,7 +134,7 @@ func (c *Client) allLeases(ctx context.Context) ([]Lease, error) {
 		}
 		last := after
 		for _, l := range page.GetLeases() {
-			all = append(all, leaseOf(l))
+			all = append(all, convert(l))
 			after = l.GetLease()
 		}
 		more = page.GetMore() && after > last

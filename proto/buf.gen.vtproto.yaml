@@ -2,7 +2,7 @@
 version: v2
 inputs:
   - directory: .
-    paths: ["kv/v1/log.proto", "kv/v1/operation.proto"]
+    paths: ["kv/v1/lease.proto", "kv/v1/log.proto", "kv/v1/operation.proto"]
 plugins:
   - local: ["go", "tool", "-modfile=tools/go.mod", "protoc-gen-go-vtproto"]
     out: .

@@ -202,7 +202,7 @@ func (c *Call) finish(a *wire.Answer, header *kvv1.Header) error {
 		return kverr.FromFailure(f)
 	}
 	var (
-		response proto.Message
+		response wire.Message
 		own      **kvv1.Header
 		result   protowire.Number
 	)
@@ -229,10 +229,8 @@ func (c *Call) finish(a *wire.Answer, header *kvv1.Header) error {
 	if a.Result != result {
 		return kverr.ErrInternal.Withf("the answer does not match the request")
 	}
-	if encoded, ok := response.(wire.Message); ok { // all but the response of a renewal
-		if err := encoded.UnmarshalVTUnsafe(body); err != nil {
-			return err
-		}
+	if err := response.UnmarshalVTUnsafe(body); err != nil { // the answer to a renewal has no body
+		return err
 	}
 	if c.get.kv.ModRevision == 0 {
 		c.get.response.Kv = nil

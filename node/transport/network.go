@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/metadata"
 
+	"kv/internal/dial"
 	"kv/node/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -108,7 +109,7 @@ func (l link) Reset() { l.to.bulk.reset() }
 
 func (l link) Redial() bool {
 	for _, conn := range []*peerConn{l.to.pooled, l.to.control, l.to.bulk} {
-		conn.ResetConnectBackoff()
+		dial.EndBackoff(conn.ClientConn)
 	}
 	ctx, cancel := l.t.cfg.Clock.WithTimeout(l.t.calls.context(), l.t.cfg.HeartbeatTimeout)
 	defer cancel()

@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 
+	"kv/internal/dial"
 	"kv/internal/requestid"
 	"kv/proto/kverr"
 )
@@ -63,6 +64,6 @@ func (p *pool) endBackoff() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.conns {
-		c.grpc.ResetConnectBackoff()
+		dial.EndBackoff(c.grpc)
 	}
 }

@@ -71,7 +71,7 @@ func (t *Transport) admitProcess(id raft.ServerID, caller process) error {
 			return nil, nil // not a member yet
 		}
 		address := t.contacts.address(id, configured)
-		if found, other, err := t.identify(id, address); err == nil && found == id && other != caller {
+		if t.runsAsAnother(id, address, caller) {
 			return nil, kverr.ErrDuplicate.Withf("%s already runs at %s: one of the two data directories is a copy of the other; run only the one with the newer data", id, address)
 		}
 		t.contacts.set(id, contact{caller, configured})
@@ -79,6 +79,12 @@ func (t *Transport) admitProcess(id raft.ServerID, caller process) error {
 		return nil, nil
 	})
 	return err
+}
+
+// runsAsAnother reports whether another process than the caller answers as a member at an address.
+func (t *Transport) runsAsAnother(id raft.ServerID, address raft.ServerAddress, caller process) bool {
+	found, other, err := t.identify(id, address)
+	return err == nil && found == id && other != caller
 }
 
 // identify returns which member answers at an address where id is expected, and its process. It makes a new connection:

@@ -52,7 +52,8 @@ func TestOldMemberGetsNoMessagesUntilItsUpgrade(t *testing.T) {
 				}
 				return e.response, err
 			})
-			oldCall := metadata.NewIncomingContext(t.Context(), metadata.Pairs(kvv1.ProtocolKey, "4"))
+			oldMetadata := metadata.Pairs(kvv1.ProtocolKey, "4", keyProcess, string(n2.peers.process))
+			oldCall := metadata.NewIncomingContext(t.Context(), oldMetadata)
 			mustErrorIs(t, n1.admitVersion(oldCall, "n2"), kverr.ErrVersion)
 			_, err := e.call(n1, "n2", n2.LocalAddr())
 			mustErrorIs(t, err, kverr.ErrVersion)
@@ -66,4 +67,18 @@ func TestOldMemberGetsNoMessagesUntilItsUpgrade(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Somebody starts the old binary on a copy of n2's directory from before the upgrade.
+func TestOldCopyDoesNotCutOffItsOriginal(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		n2 := mustOpen(t, "n2", nil)
+		n1 := mustOpen(t, "n1", configuration(map[raft.ServerID]raft.ServerAddress{"n2": n2.LocalAddr()}))
+		oldCall := metadata.Pairs(kvv1.ProtocolKey, "4", keyProcess, string(newProcess("127.0.0.1:1")))
+		mustErrorIs(t, n1.admitVersion(metadata.NewIncomingContext(t.Context(), oldCall), "n2"), kverr.ErrVersion)
+		if _, err := (network{n1.Transport}).Link("n2", n2.LocalAddr(), limit); err != nil {
+			t.Errorf("the original gets no entries: %v", err)
+		}
+	})
 }

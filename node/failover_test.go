@@ -267,6 +267,27 @@ func TestRemovedMemberIsLeftAlone(t *testing.T) {
 	}
 }
 
+// n3 was down during the removal, so it still calls n1 when it starts.
+func TestRestartedMemberLeavesFormerOneAlone(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3", "n4")
+		s.lead("n2")
+		s.kill("n3")
+		s.remove("n2", "n1")
+		s.kill("n1")
+		s.must(os.RemoveAll(s.dir("n1")))
+		cfg := s.config("n1")
+		cfg.Bootstrap, cfg.Secure, cfg.Peers, cfg.SecretFile = true, s.secured, nil, ""
+		s.open(cfg)
+		s.put("n2", "meanwhile")
+		s.start("n3")
+		s.expectKey("n3", "meanwhile")
+		time.Sleep(2 * time.Second)
+		_, err := api(s.T, s.nodes["n1"]).Put(s.ctx, &kvv1.PutRequest{Key: []byte("k")})
+		s.must(err)
+	})
+}
+
 // The notice of a removal may reach a new cluster at the member's address. That is no sign of a mistaken -bootstrap.
 func TestLateNoticeOfRemoval(t *testing.T) {
 	late := grpc.WithChainUnaryInterceptor(func(

@@ -30,11 +30,13 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 
 // Announce makes one call to a node, which thereby admits this process. The answer does not matter. The call has a
 // connection of its own, because one of the usual connections would stay open for minutes, or keep dialing a dead node.
+// The node may have been removed while this one was down.
 func (t *Transport) Announce(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) {
 	if t.cfg.checkSuspended() != nil {
 		return
 	}
-	conn, err := t.peers.dial(id, &peer{address: t.contacts.address(id, addr)}, t.cfg.deadAfter())
+	p := &peer{address: t.contacts.address(id, addr), mayBeGone: true}
+	conn, err := t.peers.dial(id, p, t.cfg.deadAfter())
 	if err != nil {
 		return
 	}

@@ -21,6 +21,9 @@ const (
 	keyTo      = "kv-to"      // the server ID of the node that the caller expects at the address
 )
 
+// keyMayBeGone in the metadata says that the expected node may have left the cluster; see peer.mayBeGone.
+const keyMayBeGone = "kv-may-be-gone"
+
 // incoming returns a value of a call's metadata, "" for none.
 func incoming(ctx context.Context, key string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, key); len(values) > 0 {
@@ -62,7 +65,8 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	case err != nil:
 	case cluster != t.cfg.ClusterID:
 		fromRemoved := t.cfg.Guard != nil && method == kvv1.Raft_Join_FullMethodName
-		if !fromRemoved && method != kvv1.Raft_Removed_FullMethodName { // neither shows that a cluster wants this node
+		toRemoved := method == kvv1.Raft_Removed_FullMethodName || incoming(ctx, keyMayBeGone) != ""
+		if !fromRemoved && !toRemoved { // neither shows that a cluster wants this node
 			t.noteOtherCluster(cluster, from, to)
 		}
 		err = kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", t.cfg.ClusterID, cluster)

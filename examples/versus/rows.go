@@ -85,8 +85,8 @@ var commandRows = []row{
 	{kv: "kv status -all", etcd: "etcdctl endpoint status --cluster"},
 	{kv: "kv health", etcd: "etcdctl endpoint health --cluster"},
 	{kv: "kv diff", etcd: "etcdctl endpoint hashkv --cluster"},
-	{kv: "kv ping"}, {kv: "kv put other 1; kv snapshot"}, {kv: "kv settings"}, {kv: "kv explain other 1"}, {kv: "kv transfer"},
-	{kv: "kv events"}, {kv: "kv log"}, {kv: "kv timeline"}, {kv: "kv why election"},
+	{kv: "kv ping"}, {kv: "kv put other 1; kv snapshot"}, {kv: "kv settings"}, {kv: "kv explain other 1"},
+	{kv: "kv transfer"}, {kv: "kv events"}, {kv: "kv log"}, {kv: "kv timeline"}, {kv: "kv why election"},
 	{kv: "m=$(kv leader); kv demote $m -y; kv promote $m"},
 
 	{kv: "kv put a - <value", etcd: "etcdctl put a <value", size: 100_000, given: largeValue},

@@ -140,6 +140,7 @@ func playCases(t *testing.T, series *truth.Series) {
 		"late spare voter":     "# remote 3; slow-disk n3 18s; transfer n2; # wait 3s; # glance",
 		"missed removal":       "# remote 2; remove leader; # put; kill n2; # look; # obey",
 		"idle slow disk":       "# remote 2; slow-disk n2 1143ms; # look; heal; # glance; slow-disk n2 6s; # wait 10s",
+		"only voter in a hold": "# nodes 1; slow-disk n1 447ms; hold; # look",
 		"paused successor": "# nodes 3; kill n1; # put; hold; transfer n3; pause n3; start n1; # wait 20s; " +
 			"release; # put",
 		"why has an old list": "# nodes 3; kill n1; # put; add; # wait 5s; kill all; isolate n1; start n1 n2; " +

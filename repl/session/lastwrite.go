@@ -19,7 +19,9 @@ func BeginWrite(env *command.Env, name string, began time.Time) (succeeded func(
 		held, holdChanged = env.Playground.Network().Clock().State()
 	}
 	return func() {
-		held = held || wait.IsClosed(holdChanged)
+		if held || wait.IsClosed(holdChanged) {
+			held = len(env.Playground.Voters()) > 1 // an only voter waits for no message
+		}
 		env.State.LastWrite.Store(&command.Write{Command: name, Began: began, Ended: time.Now(), Held: held})
 	}
 }

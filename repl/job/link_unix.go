@@ -61,7 +61,7 @@ const (
 type report struct {
 	Kind    reportKind
 	Program int                // of programStarted: its process ID
-	Status  syscall.WaitStatus // of programStopped and jobEnded
+	Status  syscall.WaitStatus // of programStopped, programEnded and jobEnded
 	Signal  syscall.Signal     // of signalHeard
 	// With jobEnded, one of these may take the place of Status.
 	StartError syscall.Errno

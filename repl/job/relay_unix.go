@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
 
 // relayMain is the process that leads the job's group. It reports each signal that may come from the terminal. If its
@@ -37,6 +38,25 @@ func relayMain(orders <-chan order, reports *gob.Encoder) {
 			}
 			signal.Notify(heard, ofTerminal...)
 			_ = reports.Encode(report{Kind: relayReady})
+		}
+	}
+}
+
+// awaitInterrupt waits for the relay to report the Ctrl-C that has probably killed the program. On a busy machine, the
+// relay can get its next order before the thread that takes the signal has run. The calling script would then go on.
+func (j *job) awaitInterrupt(program syscall.WaitStatus) {
+	if !j.hasTerminal || !program.Signaled() || program.Signal() != syscall.SIGINT {
+		return
+	}
+	for timeout := time.After(time.Second); !j.heardInterrupt; { // the signal may have been for the program alone
+		select {
+		case r, open := <-j.relay.reports:
+			if !open {
+				return
+			}
+			j.heard(r.Signal)
+		case <-timeout:
+			return
 		}
 	}
 }

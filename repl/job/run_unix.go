@@ -45,6 +45,8 @@ type job struct {
 	echoes map[os.Signal]int
 	// stopAlone: kv has got SIGTSTP. The others in its group have got their own, or are not meant.
 	stopAlone bool
+	// heardInterrupt: the relay has reported SIGINT.
+	heardInterrupt bool
 }
 
 // unread keeps signals caught between jobs, because Go switches threads several times to begin or stop catching one.
@@ -156,8 +158,10 @@ func (j *job) follow(canceled, stop <-chan struct{}) report {
 				j.suspend(r.Status.StopSignal())
 			case r.Kind == programEnded:
 				program = 0
+				j.awaitInterrupt(r.Status)
 				j.drainRelay(endRelay)
 			default:
+				j.awaitInterrupt(r.Status)
 				if !j.drainRelay(readyRelay) { // the job may have left a daemon, which is no part of the next job
 					j.Close()
 				}
@@ -198,6 +202,7 @@ func (j *job) forward(s os.Signal) {
 // have sent it to kv's group if the job were not in the foreground. So kv sends it there: a script that has called kv
 // sees Ctrl-C, and so does kv itself.
 func (j *job) heard(s syscall.Signal) {
+	j.heardInterrupt = j.heardInterrupt || s == syscall.SIGINT
 	if j.echoes[s] > 0 {
 		j.echoes[s]--
 		return

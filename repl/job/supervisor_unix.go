@@ -224,7 +224,7 @@ func (s *supervisor) collect() {
 		case child <= 0:
 			s.childless = err == syscall.ECHILD
 			if wasRunning && s.program == 0 && !s.leftNothing() {
-				s.report(report{Kind: programEnded})
+				s.report(report{Kind: programEnded, Status: s.status})
 			}
 			if s.program == 0 && !s.finished() {
 				s.handleLeftovers()

@@ -158,7 +158,11 @@ func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	const short, child = 50 * time.Millisecond, "sleep 3600 &"
 	const detached = "setsid sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"
-	const grouped = "timeout 3600 sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	grouped := strings.Replace(detached, "setsid sleep 3600", fmt.Sprintf("'%s' %s", self, sleepInOwnGroup), 1)
 	locked := plan{Locked: true, Linger: short}
 	for name, c := range map[string]struct {
 		child        string
@@ -192,6 +196,18 @@ func TestLeftovers(t *testing.T) {
 		})
 	}
 }
+
+// With this argument, the test's program makes a process group of its own, as GNU's timeout does. BusyBox's does not.
+const sleepInOwnGroup = "sleep-in-own-group"
+
+var _ = func() bool {
+	if len(os.Args) == 2 && os.Args[1] == sleepInOwnGroup {
+		_ = syscall.Setpgid(0, 0)
+		time.Sleep(time.Hour)
+		os.Exit(0)
+	}
+	return true
+}()
 
 // The child writes its file only after the program has ended.
 func TestSupervisedJobFinishesItsOutput(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -191,13 +192,16 @@ func TestPrintedLineFinishesAKilledRevert(t *testing.T) {
 	n1.start(t, nil, flags...)
 	n1.ready(t)
 	temp, value := t.TempDir(), strings.Repeat("v", 200)
-	env := []string{"KV_ADDR=" + proxy.address, "KV_TIMEOUT=" + mostWait.String(), "TMPDIR=" + temp, "TMP=" + temp}
-	good := kv(t, env, "import", writeDeploy(t, keys, value), "app/")
+	env := []string{"KV_ADDR=" + proxy.address, "TMPDIR=" + temp, "TMP=" + temp}
+	patient := func(args ...string) *exec.Cmd {
+		return kvCommand(t, env, append(args, "-timeout", mostWait.String())...)
+	}
+	good := finish(t, patient("import", writeDeploy(t, keys, value), "app/"))
 	good.expect(t, print.ExitOK)
-	kv(t, env, "delete", "app/", "-prefix", "-y").expect(t, print.ExitOK)
+	finish(t, patient("delete", "app/", "-prefix", "-y")).expect(t, print.ExitOK)
 
 	proxy.isArmed.Store(true)
-	revert := startCommand(t, kvCommand(t, env, "revert", "app/", strings.TrimSpace(good.out), "-prefix", "-y"))
+	revert := startCommand(t, patient("revert", "app/", strings.TrimSpace(good.out), "-prefix", "-y"))
 	revert.waitWritten(t, "finishes it")
 	waitFor(t, "the revert to be stuck", func() (bool, any) { return proxy.isClosed.Load(), revert.text() })
 	revert.kill(t)
@@ -208,13 +212,14 @@ func TestPrintedLineFinishesAKilledRevert(t *testing.T) {
 		t.Fatalf("after the kill, %d of %d keys are back: %v", counts[value], keys, err)
 	}
 	t.Logf("the revert was killed after %d keys", counts[value])
-	kv(t, env, "compact", strings.TrimSpace(kv(t, env, "put", "other", "").out), "-y").expect(t, print.ExitOK)
+	revision := strings.TrimSpace(finish(t, patient("put", "other", "")).out)
+	finish(t, patient("compact", revision, "-y")).expect(t, print.ExitOK)
 
-	printed := regexp.MustCompile("`kv ([^`]+)` finishes it").FindStringSubmatch(revert.text())
+	printed := regexp.MustCompile("`kv -timeout [^ ]+ ([^`]+)` finishes it").FindStringSubmatch(revert.text())
 	if printed == nil {
 		t.Fatalf("the revert has printed:\n%s", revert.text())
 	}
-	kv(t, env, "repl", "-c", printed[1]).expect(t, print.ExitOK)
+	finish(t, patient("repl", "-c", printed[1])).expect(t, print.ExitOK)
 	counts, err = countValues(t.Context(), c)
 	if err != nil || len(counts) != 1 || counts[value] != keys {
 		t.Errorf("after %s, %d of %d keys are back: %v", printed[0], counts[value], keys, err)

@@ -176,27 +176,13 @@ func finish(t testing.TB, cmd *exec.Cmd) result {
 	return launch(t, cmd)()
 }
 
-// progress is an output of a program. Each write restarts the timer that would kill the program.
-type progress struct{ killer *time.Timer }
-
-func (p progress) Write(b []byte) (int, error) {
-	p.killer.Reset(mostWait)
-	return len(b), nil
-}
-
-// launch starts a program, and returns a function that waits for its end. The program is killed if it prints nothing
-// for mostWait. It may take longer in all, as a script of many commands does on a busy machine.
+// launch starts a program, and returns a function that waits for its end.
 func launch(t testing.TB, cmd *exec.Cmd) (wait func() result) {
 	t.Helper()
-	started := make(chan struct{})
-	killer := time.AfterFunc(mostWait, func() {
-		<-started
-		cmd.Process.Kill()
-	})
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = io.MultiWriter(&out, progress{killer}), io.MultiWriter(&errs, progress{killer})
+	cmd.Stdout, cmd.Stderr = &out, &errs
 	must(t, cmd.Start())
-	close(started)
+	killer := time.AfterFunc(mostWait, func() { cmd.Process.Kill() })
 	return func() result {
 		defer killer.Stop()
 		err := cmd.Wait()

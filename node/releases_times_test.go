@@ -99,17 +99,21 @@ func TestReleaseFullBackupKeepsItsAuthors(t *testing.T) {
 	})
 }
 
+// addMember adds a member of another stored cluster, such as n5. Its ports differ from those of n1 in the last digit.
+func (c *storedCluster) addMember(digit string) {
+	n1 := c.member("n1")
+	withDigit := func(address string) string { return address[:len(address)-1] + digit }
+	member := storedMember{Name: "n" + digit, Address: withDigit(n1.Address), RaftAddress: withDigit(n1.RaftAddress)}
+	c.want.Members = append(c.want.Members, member)
+}
+
 // The learner n6 serves reads, and stays a learner when the cluster version rises.
 func TestReleaseKeepsItsLearner(t *testing.T) {
 	forEachTimedRelease(t, func(t *testing.T, c *storedCluster) {
-		ctx, n1 := testContext(t), c.member("n1")
-		for _, digit := range []string{"5", "6"} { // their ports differ from those of n1 in the last digit
-			withDigit := func(address string) string { return address[:len(address)-1] + digit }
-			member := storedMember{
-				Name: "n" + digit, Address: withDigit(n1.Address), RaftAddress: withDigit(n1.RaftAddress),
-			}
-			c.want.Members = append(c.want.Members, member)
-			must(c.open(member.Name, nil))
+		ctx := testContext(t)
+		for _, digit := range []string{"5", "6"} {
+			c.addMember(digit)
+			must(c.open("n"+digit, nil))
 		}
 		cl := c.client("n5", "n6")
 		c.awaitNewestVersion(ctx, cl, "n6")

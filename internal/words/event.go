@@ -79,10 +79,12 @@ func verbPhrase(e *kvv1.Event) string {
 	case kvv1.Event_KIND_PEER_REGAINED:
 		return "regained contact with " + e.Peer
 	case kvv1.Event_KIND_TRANSFER_REQUESTED:
-		if e.Cause == kvv1.Event_CAUSE_SLOW_DISK {
+		if e.Cause != kvv1.Event_CAUSE_UNSPECIFIED { // the leader has decided that itself
 			return "asked " + e.Peer + " to take over"
 		}
 		return "was asked to transfer leadership to " + cmp.Or(e.Peer, "another member")
+	case kvv1.Event_KIND_OFFERED_TO_LEAD:
+		return "offered to take over from the leader " + e.Peer
 	case kvv1.Event_KIND_WRITE_FAILED:
 		// A member sees only attempts. An earlier or a later one, at any member, may have made the write.
 		attempts := Count(max(e.Count, 1), "attempt") + " to write"
@@ -196,6 +198,9 @@ func reason(e *kvv1.Event) string {
 		return fmt.Sprintf("its disk failed (%s)", failure(e).Text)
 	case e.Failure != nil:
 		return failure(e).Text
+	case e.Kind == kvv1.Event_KIND_OFFERED_TO_LEAD:
+		return fmt.Sprintf("it could not connect to the Raft port of %s, which did not serve %s either",
+			e.Peer, List(e.Votes))
 	}
 	switch e.Cause {
 	case kvv1.Event_CAUSE_NO_LEADER:
@@ -214,6 +219,9 @@ func reason(e *kvv1.Event) string {
 	case kvv1.Event_CAUSE_SLOW_DISK:
 		return fmt.Sprintf("%d syncs of its disk in a row took over %s each, and a majority was much faster",
 			e.Count, duration(e))
+	case kvv1.Event_CAUSE_BLOCKED_LEADER:
+		return fmt.Sprintf("%s could not connect to the Raft port of %s, and had the support of a majority",
+			e.Peer, e.Member)
 	case kvv1.Event_CAUSE_ONLY_VOTER:
 		return "it is the only voter"
 	case kvv1.Event_CAUSE_ELECTED:

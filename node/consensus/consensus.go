@@ -109,7 +109,8 @@ type Consensus struct {
 	tasks   *tasks   // tasks.go: the goroutines
 	library *library // library.go: the running raft.Raft, with its replicator, transport and state machine
 
-	handover *handover // handover.go: a leader with a slow disk
+	handover *handover      // handover.go: a leader with a slow disk, or one that gets an offer
+	blocked  *blockedLeader // blockedleader.go: a leader to which its followers cannot connect
 
 	proposing     context.Context // of the batcher
 	stopProposing context.CancelFunc
@@ -135,6 +136,7 @@ func New(config Config) *Consensus {
 		timers:     &timers{cfg: cfg, library: l, info: i},
 	}
 	c.handover = &handover{cfg: cfg, library: l, info: i, membership: c.membership, transferred: &c.transferred}
+	c.blocked = &blockedLeader{cfg: cfg, library: l, info: i}
 	l.slowVotes = &slowVotes{cfg: cfg, library: l, info: i, timers: c.timers}
 	l.replicator = newReplicator(cfg, l, i)
 	l.lead, c.batcher.pace = c.lead, i.pace
@@ -176,6 +178,7 @@ func (c *Consensus) Start() error {
 	alarms := &falseAlarms{cfg: c.cfg, library: c.library, info: c.info, transferred: &c.transferred}
 	c.tasks.spawn(func(ctx context.Context) { failover.run(ctx, alarms) })
 	c.tasks.spawn(failover.keepInTouch)
+	c.tasks.spawn(c.blocked.run)
 	if c.cfg.Clock != nil {
 		c.tasks.spawn(c.timers.run)
 	}
@@ -189,6 +192,7 @@ func (c *Consensus) openTransport() (err error) {
 	cfg.Replicator = c.library.replicator
 	cfg.Address = c.info.address
 	cfg.Duplicate = c.cfg.Fatal
+	cfg.OffersToLead = func(term uint64) bool { return term != 0 && c.blocked.offered.Load() == term }
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout = c.cfg.HeartbeatTimeout, c.cfg.ElectionTimeout
 	cfg.Clock, cfg.Logger = c.cfg.Clock, c.cfg.Logger
 	if c.library.transport, err = transport.Open(cfg); err != nil {
@@ -301,11 +305,12 @@ func (h handler) Confirm(ctx context.Context, req *kvv1.ConfirmRequest) (*kvv1.C
 		return nil, h.starting()
 	}
 	unreached := h.c.info.unreached(ctx, req.GetReach())
+	agrees := req.GetReplace() != "" && h.c.blocked.agrees(ctx, string(transport.Caller(ctx)), req)
 	_, leader := r.LeaderWithID()
 	_, silent := h.c.info.silentLeader()
 	return &kvv1.ConfirmResponse{
 		Term: r.CurrentTerm(), LastLogIndex: r.LastIndex(), HasLeader: leader != "" && !silent,
-		SilenceNs: h.c.info.reportedSilence().Nanoseconds(), Unreached: unreached,
+		SilenceNs: h.c.info.reportedSilence().Nanoseconds(), Unreached: unreached, Agrees: agrees,
 	}, nil
 }
 

@@ -14,7 +14,8 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// handover watches the disk of a leader, and hands leadership over when slowleader.go says so.
+// handover hands leadership over when slowleader.go says that the leader's disk is too slow, or when a voter offers to
+// lead (offers.go).
 //
 // It does not use the library's transfer. That begins on the library's main goroutine, which waits for the slow disk,
 // and may append several more entries first. For the same reason the library learns of the new leader only after
@@ -31,6 +32,8 @@ type handover struct {
 	last      time.Time
 	lastTerm  uint64
 	lastEpoch context.Context // ends when another member leads
+
+	afterFailure attemptPause // of acceptOffer
 }
 
 // succession is the leader that has taken over from this member, and its term.
@@ -39,12 +42,13 @@ type succession struct {
 	term   uint64
 }
 
-// run watches the syncs of one term, until ctx ends. It only samples what the log and replication record anyway, so a
-// write does no work for it.
+// run watches the syncs and the offers of one term, until ctx ends. It only samples what the log and replication record
+// anyway, so a write does no work for it.
 func (h *handover) run(ctx context.Context) {
 	term := h.info.Term()
 	var races []race
 	for wait.Sleep(ctx, h.untilSample()) {
+		h.acceptOffer(ctx, term)
 		r, slow := h.sample(term)
 		if !slow {
 			continue
@@ -55,7 +59,8 @@ func (h *handover) run(ctx context.Context) {
 			continue
 		}
 		s.silent, s.unreached = h.poll(ctx, term, s.quickVoters())
-		if id := s.successor(); id != "" && h.handOver(term, h.info.server(id), races) {
+		event := HandedOver{Cause: kvv1.Event_CAUSE_SLOW_DISK, Syncs: len(races), Limit: slowSync}
+		if id := s.successor(); id != "" && h.handOver(term, h.info.server(id), r.last, event) {
 			races = nil // if this member still leads, it tries again after as many slow syncs
 		}
 	}
@@ -189,17 +194,19 @@ func (i *info) answersInTime(ctx context.Context, s Server) bool {
 	return true
 }
 
-// handOver asks a voter to start an election, and waits for the result. It reports false if it has not asked, because
-// the log has grown since the last race, or this member no longer leads.
-func (h *handover) handOver(term uint64, to Server, races []race) bool {
+// handOver asks a voter to start an election, and waits for the result. The voter has stored the log up to an index, and
+// event has the cause. handOver reports false if it has not asked, because the log has grown beyond that index, or this
+// member no longer leads.
+func (h *handover) handOver(term uint64, to Server, stored uint64, event HandedOver) bool {
 	// The successor has the whole log. A voter that got a further entry would refuse its vote.
 	defer h.library.replicator.Withhold(term)()
 	last, err := h.cfg.Stores.Log.LastIndex()
-	if err != nil || last != races[len(races)-1].last || h.info.Term() != term || !h.info.IsLeader() {
+	if err != nil || last != stored || h.info.Term() != term || !h.info.IsLeader() {
 		return false
 	}
 	h.note(term)
-	h.cfg.Observer.Observe(HandedOver{Peer: to.Name(), Term: term, Syncs: len(races), Limit: slowSync})
+	event.Peer, event.Term = to.Name(), term
+	h.cfg.Observer.Observe(event)
 	if err := h.library.replicator.AskToCampaign(raft.ServerID(to.ID), raft.ServerAddress(to.Address)); err != nil {
 		h.cfg.Logger.Warn("cannot hand over leadership", "to", to.Name(), "error", err)
 		return true
@@ -260,9 +267,9 @@ func (l *library) succeeded() *succession {
 	return s
 }
 
-// notLeading is the answer to an entry that is proposed after a handover.
-type notLeading struct{}
+// refusedEntry is the answer to an entry that is proposed during or after a handover.
+type refusedEntry struct{ err error }
 
-func (notLeading) Error() error  { return raft.ErrNotLeader }
-func (notLeading) Index() uint64 { return 0 }
-func (notLeading) Response() any { return nil }
+func (r refusedEntry) Error() error { return r.err }
+func (refusedEntry) Index() uint64  { return 0 }
+func (refusedEntry) Response() any  { return nil }

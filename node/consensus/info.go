@@ -208,18 +208,29 @@ func (i *info) role() kvv1.Role {
 
 // LeaderCall returns the leader, whose ID is "" if this member knows none, and a context for a
 // call to it. When another member leads, the context ends with the cause ErrLostLeadership:
-// a deposed leader may never answer.
+// a deposed leader may never answer. When this member finds that it cannot connect to the leader, the cause is
+// ErrLostConnection. After a successful call, the caller must call LeaderAnswered.
 func (i *info) LeaderCall(ctx context.Context) (Server, context.Context, context.CancelFunc) {
-	present := i.library.epoch.present() // before looking at the leader
+	calls := i.library.epoch.forCalls() // before looking at the leader
 	leader := i.Leader()
+	if leader.ID != "" {
+		i.library.doubt.raise()
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(present, func() {
-		if i.Leader().ID != leader.ID {
+	stop := context.AfterFunc(calls, func() {
+		switch cause := context.Cause(calls); {
+		case i.Leader().ID != leader.ID:
 			cancel(kverr.ErrLostLeadership)
+		case errors.Is(cause, kverr.ErrLostConnection):
+			cancel(cause)
 		}
 	})
 	return leader, ctx, func() { stop(); cancel(nil) }
 }
+
+// LeaderAnswered reports that a call to the leader has succeeded. Without that report, this member checks whether it
+// can still connect to its leader; see blockedleader.go.
+func (i *info) LeaderAnswered() { i.library.doubt.dispel() }
 
 // translate turns an error of the library into one of kverr, with its outcome:
 // https://github.com/hashicorp/raft/issues/561.

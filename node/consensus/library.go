@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,8 +39,10 @@ type library struct {
 	epoch   epoch
 	changed signal // see info.Changes
 
-	successor atomic.Pointer[succession] // see succeeded
-	polled    atomic.Uint64              // the last term whose leader has prepared a handover to this member
+	successor   atomic.Pointer[succession] // see succeeded
+	polled      atomic.Uint64              // the last term whose leader has prepared a handover to this member
+	handingOver atomic.Bool                // this leader takes no new entries; see acceptOffer
+	doubt       *leaderDoubt               // see blockedleader.go
 }
 
 // instance is one raft.Raft, with what this package keeps for it.
@@ -63,6 +64,7 @@ func newLibrary(cfg *Config, t *tasks) *library {
 	l.applier = newApplier(cfg, func(index uint64) bool { return cfg.Stores.Log.WaitDurable(index, t.ctx.Done()) }, l.stateChanged)
 	l.lineage = loadLineage(cfg.Stores, cfg.Transport.ClusterID, cfg.Logger)
 	l.applier.lineage, l.forks = l.lineage, &forkGuard{cfg: cfg, library: l}
+	l.doubt = newLeaderDoubt(cfg.ElectionTimeout / 10)
 	l.epoch.next("")
 	return l
 }
@@ -285,7 +287,10 @@ func (l *library) running() *raft.Raft {
 // propose proposes a log entry.
 func (l *library) propose(entry []byte) raft.ApplyFuture {
 	if l.succeeded() != nil {
-		return notLeading{}
+		return refusedEntry{raft.ErrNotLeader}
+	}
+	if l.handingOver.Load() {
+		return refusedEntry{raft.ErrLeadershipTransferInProgress}
 	}
 	i := l.instance.Load()
 	return answered(i.raft.Apply(entry, 0), i.shut)
@@ -317,40 +322,4 @@ func (l *library) termAndLeader() (uint64, raft.ServerID) {
 	}
 	_, leader := r.LeaderWithID()
 	return r.CurrentTerm(), leader
-}
-
-// epoch is the time between two changes of the leader.
-type epoch struct {
-	mu     sync.Mutex
-	leader raft.ServerID   // guarded by mu; the last one known
-	before raft.ServerID   // guarded by mu; the leader of the epoch before
-	ctx    context.Context // guarded by mu; ends with the epoch
-	cancel context.CancelFunc
-}
-
-func (e *epoch) present() context.Context {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.ctx
-}
-
-func (e *epoch) previousLeader() raft.ServerID {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.before
-}
-
-// next begins an epoch if the leader is another one. To know none does not end an epoch,
-// since the same member may be elected again.
-func (e *epoch) next(leader raft.ServerID) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.ctx != nil && (leader == "" || leader == e.leader) {
-		return
-	}
-	if e.cancel != nil {
-		e.cancel()
-	}
-	e.before, e.leader = e.leader, leader
-	e.ctx, e.cancel = context.WithCancel(context.Background())
 }

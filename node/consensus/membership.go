@@ -63,6 +63,8 @@ type Follower struct {
 	SlowRoundTrip time.Duration
 	// Awaited is set if it has not answered in this term, but has had less than an election timeout to do so.
 	Awaited bool
+	// OffersToLead is set if its last answer had that offer; see blockedleader.go.
+	OffersToLead bool
 }
 
 // Follower returns what this member, as the leader, knows of another.
@@ -72,6 +74,7 @@ func (m *membership) Follower(id string) Follower {
 	answers := time.Since(p.Contact) <= m.cfg.ElectionTimeout
 	f := Follower{Contact: p.Contact, Answers: answers, Match: p.Match, Applied: p.Applied, MaxVersion: p.MaxVersion}
 	f.Stalled, f.SlowRoundTrip = m.lags.stalled(id, term, f), p.SlowRoundTrip
+	f.OffersToLead = p.OffersToLead
 	f.Awaited = p.Contact.IsZero() && (p.Tried.IsZero() || time.Since(p.Tried) <= m.cfg.ElectionTimeout)
 	return f
 }

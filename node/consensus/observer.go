@@ -63,13 +63,22 @@ type (
 	// ElectionNotStarted: the election that ElectionForced announced could not start.
 	ElectionNotStarted struct{}
 
-	// HandedOver: this member, the leader of Term, asks Peer to take over, because its last Syncs syncs have each
-	// taken longer than Limit.
+	// HandedOver: this member, the leader of Term, asks Peer to take over. Cause is BLOCKED_LEADER if Peer has offered
+	// that, and SLOW_DISK if this member's last Syncs syncs have each taken longer than Limit.
 	HandedOver struct {
 		Peer  string
 		Term  uint64
+		Cause kvv1.Event_Cause
 		Syncs int
 		Limit time.Duration
+	}
+
+	// OfferedToLead: this member cannot connect to Leader, the leader of Term, and offers to take over. Supporters are
+	// the other voters that have agreed.
+	OfferedToLead struct {
+		Leader     string
+		Term       uint64
+		Supporters []string
 	}
 
 	// HigherTerm: Peer is in a higher term than any seen before.
@@ -172,6 +181,7 @@ func (LeaderChanged) event()      {}
 func (ElectionForced) event()     {}
 func (ElectionNotStarted) event() {}
 func (HandedOver) event()         {}
+func (OfferedToLead) event()      {}
 func (HigherTerm) event()         {}
 func (VoteRequested) event()      {}
 func (VoteAnswered) event()       {}
@@ -280,6 +290,9 @@ func (o replicationObserver) VoteRequested(
 		}
 		if !a.Granted {
 			o.explain(&e, string(r.Peer))
+		}
+		if !a.Granted && r.Pre && leader != "" { // the leader does not serve that voter, and may not serve this one either
+			o.library.doubt.raise()
 		}
 		o.cfg.Observer.Observe(e)
 		return e.refusal()

@@ -28,7 +28,7 @@ func (l *levels) of(e *kvv1.Event) slog.Level {
 	}
 	switch e.GetKind() {
 	case kvv1.Event_KIND_TRANSFER_REQUESTED:
-		if e.GetCause() == kvv1.Event_CAUSE_SLOW_DISK {
+		if e.GetCause() != kvv1.Event_CAUSE_UNSPECIFIED { // the leader has decided that itself
 			return slog.LevelWarn
 		}
 		return slog.LevelInfo
@@ -48,7 +48,7 @@ func (l *levels) of(e *kvv1.Event) slog.Level {
 		return slog.LevelInfo
 	case kvv1.Event_KIND_ROLE:
 		return ofRole(e)
-	case kvv1.Event_KIND_QUORUM_LOST:
+	case kvv1.Event_KIND_QUORUM_LOST, kvv1.Event_KIND_OFFERED_TO_LEAD:
 		return slog.LevelWarn
 	case kvv1.Event_KIND_PEER_LOST:
 		l.lost[e.GetPeer()] = true

@@ -68,8 +68,12 @@ func (r *Recorder) Observe(event consensus.Event) {
 		r.forced = consensus.ElectionForced{}
 	case consensus.HandedOver:
 		r.events.Add(&kvv1.Event{
-			Kind: kvv1.Event_KIND_TRANSFER_REQUESTED, Cause: kvv1.Event_CAUSE_SLOW_DISK,
+			Kind: kvv1.Event_KIND_TRANSFER_REQUESTED, Cause: e.Cause,
 			Term: e.Term, Peer: e.Peer, Count: uint64(e.Syncs), DurationNs: e.Limit.Nanoseconds(),
+		})
+	case consensus.OfferedToLead:
+		r.events.Add(&kvv1.Event{
+			Kind: kvv1.Event_KIND_OFFERED_TO_LEAD, Term: e.Term, Peer: e.Leader, Votes: e.Supporters,
 		})
 	case consensus.HigherTerm:
 		if e.Term > r.highest.Term {

@@ -28,7 +28,7 @@ func mayRepeat(ev *kvv1.Event) bool {
 	case kvv1.Event_KIND_SNAPSHOT_SENT, kvv1.Event_KIND_SNAPSHOT_INSTALLED:
 		return ev.GetFailure() != nil
 	case kvv1.Event_KIND_TRANSFER_REQUESTED: // a client repeats its request while a transfer is under way
-		return ev.GetCause() != kvv1.Event_CAUSE_SLOW_DISK
+		return ev.GetCause() == kvv1.Event_CAUSE_UNSPECIFIED
 	default:
 		return false
 	}

@@ -57,6 +57,8 @@ type Progress struct {
 	MaxVersion uint32
 	// SlowRoundTrip is the round trip of its last heartbeats if they were slow, and otherwise 0.
 	SlowRoundTrip time.Duration
+	// OffersToLead is set if its last answer had that offer.
+	OffersToLead bool
 }
 
 // follower is another member as the leader of one term sees it. The next term has a new one, so that a late answer
@@ -184,7 +186,7 @@ func (f *follower) answered(in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntri
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.Contact, f.Applied = time.Now(), max(f.Applied, out.GetAppliedIndex())
-	f.MaxVersion = out.GetMaxClusterVersion()
+	f.MaxVersion, f.OffersToLead = out.GetMaxClusterVersion(), out.GetOffersToLead()
 	hasEntries := len(in.GetEntries()) > 0
 	if hasEntries {
 		f.appended = f.Contact

@@ -37,7 +37,7 @@ func (f *Forwarder) Close() { f.streams.close() }
 
 // Call sends a call to the leader and waits for the response. The outcome of a write is unknown once
 // the request may have reached the leader, and "not done" before. If another member becomes leader, the
-// call ends: a deposed leader may never answer it.
+// call ends: a deposed leader may never answer it. It also ends if this member can no longer connect to the leader.
 func (f *Forwarder) Call(ctx context.Context, method string, req, resp proto.Message) error {
 	leader, ctx, cancel := f.consensus.LeaderCall(ctx)
 	defer cancel()
@@ -47,7 +47,10 @@ func (f *Forwarder) Call(ctx context.Context, method string, req, resp proto.Mes
 	sent, err := f.streams.send(ctx, leader, method, req, resp)
 	switch {
 	case err == nil:
+		f.consensus.LeaderAnswered()
 		return nil
+	case errors.Is(context.Cause(ctx), kverr.ErrLostConnection) && kverr.FromStatus(err).Is(kverr.ErrCanceled):
+		return f.fromLeader(kverr.ToStatus(kverr.ErrLostConnection), leader.Name(), sent)
 	case !errors.Is(context.Cause(ctx), kverr.ErrLostLeadership):
 		return f.fromLeader(err, leader.Name(), sent)
 	case !sent:

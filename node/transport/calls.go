@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -26,6 +27,33 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 		return nil, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
 	}
 	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, &kvv1.ConfirmRequest{Term: term})
+}
+
+// Poll is Confirm for a member that may soon ask for votes, with a request that takes time to answer. It waits for a
+// connection. It also opens the connection for votes, because on a slow link that takes longer than an election may.
+func (t *Transport) Poll(
+	ctx context.Context, id raft.ServerID, addr raft.ServerAddress, req *kvv1.ConfirmRequest, timeout time.Duration,
+) (*kvv1.ConfirmResponse, error) {
+	c := call{name: "poll", id: id, target: addr, timeout: timeout, wait: true}
+	p, err := t.peers.get(id, addr)
+	if err != nil {
+		return nil, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
+	}
+	p.control.Connect()
+	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, req)
+}
+
+// Ping returns nil if a member answers both on the connection of Conn and on that of ReadIndex. It tries both, because a
+// firewall may block a new connection while an older one goes on.
+func (t *Transport) Ping(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) error {
+	p, err := t.peers.get(id, addr)
+	if err != nil {
+		return notConnected(err)
+	}
+	var calls errgroup.Group
+	calls.Go(func() error { return p.control.expectMember(ctx, id) })
+	calls.Go(func() error { return p.pooled.expectMember(ctx, id) })
+	return calls.Wait()
 }
 
 // Announce makes one call to a node, which thereby admits this process. The answer does not matter. The call has a

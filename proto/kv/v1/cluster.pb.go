@@ -1200,8 +1200,10 @@ type UnreachableMember struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The address that was tried.
-	Address       string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
-	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Reason  string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The time since the first of the attempts that have failed in a row. 0 from a member before kv 0.13.0.
+	FailingMs     uint64 `protobuf:"varint,4,opt,name=failing_ms,json=failingMs,proto3" json:"failing_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1255,6 +1257,13 @@ func (x *UnreachableMember) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *UnreachableMember) GetFailingMs() uint64 {
+	if x != nil {
+		return x.FailingMs
+	}
+	return 0
 }
 
 // RequestCounts are numbers of requests, successful or not.
@@ -3381,11 +3390,13 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x12certificate_expiry\x18\v \x01(\x03R\x11certificateExpiry\x12\x18\n" +
 	"\afailure\x18\f \x01(\tR\afailure\x12/\n" +
 	"\x13certificate_failure\x18\r \x01(\tR\x12certificateFailureB\x12\n" +
-	"\x10_disk_free_bytes\"Y\n" +
+	"\x10_disk_free_bytes\"x\n" +
 	"\x11UnreachableMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x9c\x01\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"failing_ms\x18\x04 \x01(\x04R\tfailingMs\"\x9c\x01\n" +
 	"\rRequestCounts\x12\x12\n" +
 	"\x04gets\x18\x01 \x01(\x04R\x04gets\x12\x14\n" +
 	"\x05lists\x18\x02 \x01(\x04R\x05lists\x12\x12\n" +

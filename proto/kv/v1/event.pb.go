@@ -147,6 +147,9 @@ const (
 	Event_KIND_DIVERGED Event_Kind = 29
 	// The leader took the vote from peer, which stays a learner.
 	Event_KIND_MEMBER_DEMOTED Event_Kind = 30
+	// The member cannot connect to the Raft port of peer, the leader of term, and offers to take over. votes are the
+	// other voters that peer does not serve either.
+	Event_KIND_OFFERED_TO_LEAD Event_Kind = 31
 )
 
 // Enum value maps for Event_Kind.
@@ -183,6 +186,7 @@ var (
 		28: "KIND_COMMITTED_LOST",
 		29: "KIND_DIVERGED",
 		30: "KIND_MEMBER_DEMOTED",
+		31: "KIND_OFFERED_TO_LEAD",
 	}
 	Event_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":        0,
@@ -216,6 +220,7 @@ var (
 		"KIND_COMMITTED_LOST":     28,
 		"KIND_DIVERGED":           29,
 		"KIND_MEMBER_DEMOTED":     30,
+		"KIND_OFFERED_TO_LEAD":    31,
 	}
 )
 
@@ -305,6 +310,8 @@ const (
 	// TRANSFER_REQUESTED: the leader has decided that itself. Its last count syncs have each taken longer than
 	// duration, and a majority of the voters was much faster.
 	Event_CAUSE_SLOW_DISK Event_Cause = 27
+	// TRANSFER_REQUESTED: the leader has accepted the offer of peer; see OFFERED_TO_LEAD.
+	Event_CAUSE_BLOCKED_LEADER Event_Cause = 28
 )
 
 // Enum value maps for Event_Cause.
@@ -338,6 +345,7 @@ var (
 		25: "CAUSE_LEADER_FOUND",
 		26: "CAUSE_AFTER_LIE",
 		27: "CAUSE_SLOW_DISK",
+		28: "CAUSE_BLOCKED_LEADER",
 	}
 	Event_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED":      0,
@@ -368,6 +376,7 @@ var (
 		"CAUSE_LEADER_FOUND":     25,
 		"CAUSE_AFTER_LIE":        26,
 		"CAUSE_SLOW_DISK":        27,
+		"CAUSE_BLOCKED_LEADER":   28,
 	}
 )
 
@@ -1130,7 +1139,7 @@ var File_kv_v1_event_proto protoreflect.FileDescriptor
 
 const file_kv_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xe7\x10\n" +
+	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\x9b\x11\n" +
 	"\x05Event\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x17\n" +
 	"\awall_ns\x18\x02 \x01(\x03R\x06wallNs\x12!\n" +
@@ -1158,7 +1167,7 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\aversion\x18\x14 \x01(\tR\aversion\x12(\n" +
 	"\afailure\x18\x15 \x01(\v2\x0e.kv.v1.FailureR\afailure\x12+\n" +
 	"\x06action\x18\x16 \x01(\x0e2\x13.kv.v1.Event.ActionR\x06action\x12\"\n" +
-	"\x05fault\x18\x17 \x01(\v2\f.kv.v1.FaultR\x05fault\"\xc6\x05\n" +
+	"\x05fault\x18\x17 \x01(\v2\f.kv.v1.FaultR\x05fault\"\xe0\x05\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_STARTED\x10\x01\x12\x10\n" +
@@ -1191,7 +1200,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x10KIND_TWO_LEADERS\x10\x1b\x12\x17\n" +
 	"\x13KIND_COMMITTED_LOST\x10\x1c\x12\x11\n" +
 	"\rKIND_DIVERGED\x10\x1d\x12\x17\n" +
-	"\x13KIND_MEMBER_DEMOTED\x10\x1e\"\x87\x05\n" +
+	"\x13KIND_MEMBER_DEMOTED\x10\x1e\x12\x18\n" +
+	"\x14KIND_OFFERED_TO_LEAD\x10\x1f\"\xa1\x05\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCAUSE_SHUT_DOWN\x10\x01\x12\x10\n" +
@@ -1221,7 +1231,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x11CAUSE_DISK_FAILED\x10\x18\x12\x16\n" +
 	"\x12CAUSE_LEADER_FOUND\x10\x19\x12\x13\n" +
 	"\x0fCAUSE_AFTER_LIE\x10\x1a\x12\x13\n" +
-	"\x0fCAUSE_SLOW_DISK\x10\x1b\"e\n" +
+	"\x0fCAUSE_SLOW_DISK\x10\x1b\x12\x18\n" +
+	"\x14CAUSE_BLOCKED_LEADER\x10\x1c\"e\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vACTION_STOP\x10\x01\x12\x0f\n" +

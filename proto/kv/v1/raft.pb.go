@@ -290,7 +290,9 @@ type AppendEntriesResponse struct {
 	MaxClusterVersion uint32 `protobuf:"varint,8,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	// Why the request was refused, such as "I have no entry at index 12". It is for people: no node reads it. Empty if the
 	// receiver does not know.
-	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The follower cannot connect to the leader, and a majority of the voters would be served by the follower instead.
+	OffersToLead  bool `protobuf:"varint,10,opt,name=offers_to_lead,json=offersToLead,proto3" json:"offers_to_lead,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -386,6 +388,13 @@ func (x *AppendEntriesResponse) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *AppendEntriesResponse) GetOffersToLead() bool {
+	if x != nil {
+		return x.OffersToLead
+	}
+	return false
 }
 
 type RequestVoteRequest struct {
@@ -1121,7 +1130,10 @@ type ConfirmRequest struct {
 	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
 	// The server IDs of voters that the receiver should call before it answers. A leader asks for that before it hands
 	// over, because its successor needs their votes.
-	Reach         []string `protobuf:"bytes,2,rep,name=reach,proto3" json:"reach,omitempty"`
+	Reach []string `protobuf:"bytes,2,rep,name=reach,proto3" json:"reach,omitempty"`
+	// The server ID of the leader of term, if the caller is a follower that cannot connect to that leader and wants to
+	// replace it. The receiver may take seconds to answer.
+	Replace       string `protobuf:"bytes,3,opt,name=replace,proto3" json:"replace,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1170,6 +1182,13 @@ func (x *ConfirmRequest) GetReach() []string {
 	return nil
 }
 
+func (x *ConfirmRequest) GetReplace() string {
+	if x != nil {
+		return x.Replace
+	}
+	return ""
+}
+
 type ConfirmResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The receiver's term. It confirms the leader only if it is the same as in the request.
@@ -1181,7 +1200,9 @@ type ConfirmResponse struct {
 	// How long the receiver has been running without a message from a leader; 0 if it leads.
 	SilenceNs int64 `protobuf:"varint,4,opt,name=silence_ns,json=silenceNs,proto3" json:"silence_ns,omitempty"`
 	// Those of reach that did not answer in time.
-	Unreached     []string `protobuf:"bytes,5,rep,name=unreached,proto3" json:"unreached,omitempty"`
+	Unreached []string `protobuf:"bytes,5,rep,name=unreached,proto3" json:"unreached,omitempty"`
+	// The answer to replace: the receiver can connect to the caller, but it does not hear that leader or cannot connect to it.
+	Agrees        bool `protobuf:"varint,6,opt,name=agrees,proto3" json:"agrees,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1249,6 +1270,13 @@ func (x *ConfirmResponse) GetUnreached() []string {
 		return x.Unreached
 	}
 	return nil
+}
+
+func (x *ConfirmResponse) GetAgrees() bool {
+	if x != nil {
+		return x.Agrees
+	}
+	return false
 }
 
 type ReadIndexRequest struct {
@@ -2158,7 +2186,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\aentries\x18\x05 \x03(\v2\f.kv.v1.EntryR\aentries\x12.\n" +
 	"\x13leader_commit_index\x18\x06 \x01(\x04R\x11leaderCommitIndex\x12/\n" +
 	"\x14prev_log_appended_at\x18\a \x01(\x03R\x11prevLogAppendedAt\x129\n" +
-	"\x0fcommitted_terms\x18\b \x03(\v2\x10.kv.v1.TermRangeR\x0ecommittedTerms\"\xc3\x02\n" +
+	"\x0fcommitted_terms\x18\b \x03(\v2\x10.kv.v1.TermRangeR\x0ecommittedTerms\"\xe9\x02\n" +
 	"\x15AppendEntriesResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
@@ -2168,7 +2196,9 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\rapplied_index\x18\x06 \x01(\x04R\fappliedIndex\x12\x18\n" +
 	"\awatched\x18\a \x01(\bR\awatched\x12.\n" +
 	"\x13max_cluster_version\x18\b \x01(\rR\x11maxClusterVersion\x12\x16\n" +
-	"\x06reason\x18\t \x01(\tR\x06reason\"\xca\x01\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\x12$\n" +
+	"\x0eoffers_to_lead\x18\n" +
+	" \x01(\bR\foffersToLead\"\xca\x01\n" +
 	"\x12RequestVoteRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
@@ -2220,10 +2250,11 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x11TimeoutNowRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\";\n" +
 	"\x12TimeoutNowResponse\x12%\n" +
-	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\":\n" +
+	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\"T\n" +
 	"\x0eConfirmRequest\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
-	"\x05reach\x18\x02 \x03(\tR\x05reach\"\xa7\x01\n" +
+	"\x05reach\x18\x02 \x03(\tR\x05reach\x12\x18\n" +
+	"\areplace\x18\x03 \x01(\tR\areplace\"\xbf\x01\n" +
 	"\x0fConfirmResponse\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x02 \x01(\x04R\flastLogIndex\x12\x1d\n" +
@@ -2231,7 +2262,8 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"has_leader\x18\x03 \x01(\bR\thasLeader\x12\x1d\n" +
 	"\n" +
 	"silence_ns\x18\x04 \x01(\x03R\tsilenceNs\x12\x1c\n" +
-	"\tunreached\x18\x05 \x03(\tR\tunreached\"&\n" +
+	"\tunreached\x18\x05 \x03(\tR\tunreached\x12\x16\n" +
+	"\x06agrees\x18\x06 \x01(\bR\x06agrees\"&\n" +
 	"\x10ReadIndexRequest\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\")\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +

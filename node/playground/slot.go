@@ -194,7 +194,6 @@ func (c *Cluster) config(s *slot) node.Config {
 		cfg.HeartbeatTimeout = cmp.Or(cfg.HeartbeatTimeout, time.Second)
 	}
 	c.heartbeat.Store(int64(cmp.Or(cfg.HeartbeatTimeout, time.Second)))
-	s.process.TCP.Network = cfg.Network
 	return cfg
 }
 
@@ -209,6 +208,8 @@ func (c *Cluster) dialOptions(s *slot) []grpc.DialOption {
 
 // run starts a node. The slot is locked.
 func (c *Cluster) run(s *slot, cfg node.Config) error {
+	cfg.Network = c.net.Firewall(s.name, cfg.Network)
+	s.process.TCP.Network = cfg.Network
 	var n *node.Node
 	var err error
 	s.await(func() {

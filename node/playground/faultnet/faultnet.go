@@ -38,6 +38,8 @@ type Network struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+	// blocks has the endpoints of each block; see firewall.go.
+	blocks sync.Map
 
 	mu       sync.Mutex          // guards everything below
 	closed   bool                // no goroutine joins wg any more
@@ -65,6 +67,7 @@ func (n *Network) Clock() *clock.Clock { return &n.clock }
 // intercepted.
 func (n *Network) Close() {
 	n.Heal("", "")
+	n.Unblock()
 	n.mu.Lock()
 	n.closed = true
 	watches := n.watches

@@ -20,6 +20,8 @@ func (c Condition) Cause(asked string) (cause, advice string) {
 	switch outlook := c.Outlook(); {
 	case m.Trouble == CutOff, m.Trouble == Starting, m.Trouble != None && m.err != nil:
 		return join([]Member{m}), c.AdviceOn(m.Name)
+	case c.isLeaderOutOfReach(), c.Leader != "" && m.blockage.leader == c.Leader:
+		return c.blockedClause(), c.Advise(CauseRaftPort, c.HeardLeader())
 	case c.Voters == 0 && IsStarting(c.Via):
 		return c.Via.Member + " is starting", "Wait until " + c.Via.Member + " has started."
 	case c.unready:

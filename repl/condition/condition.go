@@ -108,6 +108,9 @@ type Member struct {
 	err   error            // why it did not answer this client
 	state playground.State // "" unless it is a node of a playground
 
+	term     uint64   // its own, 0 if it did not answer
+	blockage blockage // zero unless it hears a leader to which it cannot connect
+
 	syncing      bool // the sync of Took has not ended
 	refusesPeers bool // its client address is not known, and its Raft port refuses another member
 	justStarted  bool // the failures of others to connect to it may be from before its start
@@ -201,6 +204,7 @@ func (f Facts) member(i int, inContact bool, c Condition) Member {
 	m.Stalled = inContact && c.HasLeadersView && listed.Stalled && !f.Faults.HoldsAll() && !mayFollowAnother
 	m.Idle = m.Stalled || (inContact && own.Value.Resources.Failure != "" && !f.Etcd)
 	m.Refusal = f.refusal(i)
+	m.term, m.blockage = own.Value.Term, f.blockageOf(i)
 	m.held = f.Faults.holds(c.Leader, m.Name)
 	m.justStarted = own.Value.Uptime < failureMemory
 	m.syncing = m.Took > 0 && m.Took == own.Value.Stalled

@@ -63,6 +63,20 @@ func leaderless(f *Facts) {
 	}
 }
 
+// failsToConnect lets members follow n1, which they have last heard some time ago. For a second they have been failing
+// to connect to n1.
+func failsToConnect(lastHeard time.Duration, members ...int) edit {
+	return func(f *Facts) {
+		for _, n := range members {
+			s := &f.Own[n-1].Value
+			s.Freshness.LastContact = lastHeard
+			s.Unreachable = []client.UnreachableMember{{Name: "n1", Address: "n1:9090", FailingFor: time.Second}}
+		}
+	}
+}
+
+func withoutList(f *Facts) { f.FromLeader = false }
+
 func held(f *Facts) { f.Faults.Held, f.Faults.Holds = true, []fault.Fault{{Kind: fault.Hold}} }
 
 func etcd(f *Facts) { f.Etcd = true }
@@ -112,6 +126,19 @@ func TestAssess(t *testing.T) {
 		"killed leader": {edits: []edit{leaderless, refuse(1)}, outlook: NoLeader, reachable: 2, awaited: "an election",
 			sentences: "n1 refuses connections. 2 of 3 voters are left, but they have no leader, so writes wait.",
 			cause:     "no leader: n1 refuses connections"},
+		"leader behind a firewall": {edits: []edit{withoutList, silent(1), failsToConnect(0, 2, 3)}, outlook: NoLeader,
+			reachable: 2, awaited: "a connection to the leader n1",
+			sentences: "n1 does not answer this shell. n2 and n3 hear the leader n1, but cannot connect to its Raft " +
+				"port at n1:9090, so they serve no writes. This shell does not reach the leader either, so its " +
+				"writes wait.",
+			cause: "n2 and n3 hear the leader n1, but cannot connect"},
+		"follower behind a firewall": {edits: []edit{failsToConnect(0, 2)}, outlook: Writable, reachable: 3,
+			awaited: "the leader n1",
+			sentences: "n2 hears the leader n1, but cannot connect to its Raft port at n1:9090, so it serves no " +
+				"writes. Writes go on."},
+		"leader that has just died": {edits: []edit{withoutList, refuse(1), failsToConnect(time.Second, 2, 3)},
+			outlook: NoLeader, reachable: 2, awaited: "an election", cause: "no leader: n1 refuses connections",
+			sentences: "n1 refuses connections. 2 of 3 voters are left, but they have no leader, so writes wait."},
 		"two killed": {edits: []edit{leaderless, refuse(2, 3)}, outlook: NoMajority, reachable: 1, awaited: "n2 or n3",
 			sentences: "n2 and n3 refuse connections. 1 of 3 voters is left, and 2 are needed, so nothing can be " +
 				"written.",

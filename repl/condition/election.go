@@ -99,7 +99,7 @@ func (r *RoundTrips) AddTo(c Condition) Condition {
 // Obstacles returns what was measured to delay an election, as parts of a sentence. It returns nothing unless the
 // outlook is NoLeader. An only voter waits for no vote, so it has no obstacles.
 func (c Condition) Obstacles() []string {
-	if c.Outlook() != NoLeader || c.Voters == 1 {
+	if c.Outlook() != NoLeader || c.Voters == 1 || c.isLeaderOutOfReach() {
 		return nil
 	}
 	slow := slices.DeleteFunc(c.present(), func(m Member) bool { return m.Trouble != SlowDisk })

@@ -21,8 +21,7 @@ func bestInformed(list client.Membership, own []command.Answer[client.Status]) (
 		if a.Err != nil || s.Role == client.RoleWaiting {
 			continue
 		}
-		order := cmp.Or(cmp.Compare(s.Leader.Term, best.Leader.Term), cmp.Compare(s.LastLogIndex, best.LastLogIndex))
-		if !found || order > 0 {
+		if !found || isBetterSource(s, best) {
 			best, found = s, true
 		}
 	}
@@ -32,6 +31,22 @@ func bestInformed(list client.Membership, own []command.Answer[client.Status]) (
 	knowsMore := best.Leader.Name != "" || best.LastLogIndex > authorOf(list).LastLogIndex ||
 		isStranger(list, best.ClusterID, best.Self)
 	return best, found && knowsMore
+}
+
+// isBetterSource reports whether one member is a better source of the list than another. A member that cannot connect
+// to its leader would not get the leader's list.
+func isBetterSource(s, other client.Status) bool {
+	lacksLeader := func(s client.Status) bool {
+		isLeader := func(u client.UnreachableMember) bool { return u.Name == s.Leader.Name }
+		return slices.ContainsFunc(s.Unreachable, isLeader)
+	}
+	switch {
+	case s.Leader.Term != other.Leader.Term:
+		return s.Leader.Term > other.Leader.Term
+	case lacksLeader(s) != lacksLeader(other):
+		return lacksLeader(other)
+	}
+	return s.LastLogIndex > other.LastLogIndex
 }
 
 // NewestList returns the list of the best informed member if that list has other voters than a given one, and otherwise

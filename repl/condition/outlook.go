@@ -60,8 +60,11 @@ func (c Condition) MayHideMajority() bool {
 }
 
 // MayHideLeader reports whether no leader with a majority is known, but the voters that this client cannot see could
-// have one.
+// have one, or members hear a leader that is out of their reach.
 func (c Condition) MayHideLeader() bool {
+	if c.isLeaderOutOfReach() {
+		return true
+	}
 	return (c.Leader == "" || c.Outlook() == NoMajority) && (c.Voters == 0 || len(c.unseen()) >= c.Needed())
 }
 

@@ -19,10 +19,13 @@ func (c Condition) Sentences() []string {
 	for _, m := range c.Members { // one is enough: the members of a new cluster are called by the same old node
 		refusal = cmp.Or(refusal, m.Refusal)
 	}
-	if len(troubled) == 0 && refusal == "" && ((outlook == Writable && !c.Held) || outlook == Unknown) {
+	sentences := c.Describe(troubled)
+	if len(c.Blocked()) > 0 {
+		sentences = append(sentences, c.Sentence(c.blockedClause()))
+	}
+	if len(sentences) == 0 && refusal == "" && ((outlook == Writable && !c.Held) || outlook == Unknown) {
 		return nil
 	}
-	sentences := c.Describe(troubled)
 	if refusal != "" {
 		sentences = append(sentences, c.Sentence(refusal), UntilLastCall)
 		return slices.Concat(sentences, c.Consequence(), []string{stopOldNode})
@@ -184,6 +187,9 @@ func (c Condition) Consequence() []string {
 	if leader, _ := c.Member(c.Leader); leader.Refusal != "" {
 		return []string{"Nothing can be written while the leader serves no keys."}
 	}
+	if c.isLeaderOutOfReach() {
+		return []string{"This shell does not reach the leader either, so its writes wait."}
+	}
 	if c.Outlook() > NoLeader && c.mayHideSuccessor() {
 		return nil
 	}
@@ -251,6 +257,8 @@ func (c Condition) Awaited(asked string) string {
 		return m.Name + ", which is starting"
 	case m.Trouble != None && m.err != nil:
 		return m.Name + ", which " + c.absence(m, 1)
+	case c.isLeaderOutOfReach():
+		return "a connection to the leader " + c.HeardLeader()
 	case outlook == NoAnswer && len(c.Members) > 0:
 		return either(Names(c.Members))
 	case outlook == NoMajority:

@@ -239,8 +239,8 @@ func (v view) judgeLeader() finding {
 	if c.Leader != "" && v.Own[slices.Index(v.Names(), c.Leader)].Err == nil {
 		return finding{ok, "leader", fmt.Sprintf("%s in term %d", c.Leader, c.Via.Term), ""}
 	}
-	if c.Leader != "" { // the finding about that member has the advice
-		return finding{warning, "leader", c.Leader + ", which does not answer this client", "See below."}
+	if heard := c.HeardLeader(); heard != "" { // the findings about that member and its links have the advice
+		return finding{warning, "leader", heard + ", which does not answer this client", "See below."}
 	}
 	f := finding{bad, "leader", "none", ""}
 	if c.MayHideLeader() {
@@ -433,6 +433,9 @@ func (v view) judgeSilence(i int) finding {
 		why = "the other members cannot connect to it at " + tried
 	case v.FromLeader && !m.NeverContacted && !v.Faults.Held: // during a hold, the playground answers the heartbeats
 		why += fmt.Sprintf("; last contact %v ago", print.Duration(m.LastContact))
+	}
+	if tried := v.tried(m.Name); tried != "" && v.FromLeader && !v.condition().Members[i].Refuses() {
+		why += "; other members cannot connect to its Raft port at " + tried
 	}
 	advice := v.condition().AdviceOn(m.Name)
 	switch {

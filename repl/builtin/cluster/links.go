@@ -33,7 +33,8 @@ func (v view) linkEnds() (answering, running []string) {
 		if answers {
 			answering = append(answering, v.Members[i].Name)
 		}
-		if answers || (own.Err != nil && v.reaches(i)) {
+		isHeard := v.reaches(i) || v.Members[i].Name == v.condition().HeardLeader()
+		if answers || (own.Err != nil && isHeard) {
 			running = append(running, v.Members[i].Name)
 		}
 	}
@@ -97,12 +98,37 @@ func (v view) judgePort(p failedPort, from []string) finding {
 	if v.Faults.Links != nil && !v.Faults.Links(from[0], p.member) { // the member may have joined from outside
 		return finding{warning, "links", print.Visible(detail), v.advise(condition.CauseCutOff)}
 	}
+	severity, consequence := v.consequenceOf(p, from)
 	advice := v.advise(cause, p.member)
 	parsed, _ := netip.ParseAddrPort(p.address) // a name has no IP address
 	if !parsed.IsValid() {
 		advice += " If the name stands for the wrong machine, correct DNS or /etc/hosts for " + callers + "."
 	}
-	return finding{warning, "links", print.Visible(detail), advice}
+	return finding{severity, "links", print.Visible(detail + consequence), advice}
+}
+
+// consequenceOf judges a port that some members cannot reach. The text continues the sentence about the port.
+func (v view) consequenceOf(p failedPort, from []string) (severity print.State, text string) {
+	c := v.condition()
+	leader := c.HeardLeader()
+	switch {
+	case p.isClientPort:
+	case p.member == leader:
+		isUnserved := func(m condition.Member) bool { return m.Voter && v.failsToCall(m.Name, leader) }
+		severity = warning
+		if len(c.Where(isUnserved)) >= c.Needed() {
+			severity = bad
+		}
+		return severity, fmt.Sprintf("; so writes and linearizable reads fail at %s", words.List(from))
+	case slices.Contains(from, leader):
+		return warning, fmt.Sprintf("; so %s gets no data, because the leader must open that connection", p.member)
+	}
+	return warning, ""
+}
+
+// failsToCall reports whether a member has tried the Raft port of another one in vain.
+func (v view) failsToCall(from, to string) bool {
+	return slices.ContainsFunc(v.links.Between(from, to), func(l Link) bool { return l.From == from && l.Failed() })
 }
 
 func isSlow(l Link) bool { return l.RoundTrip() >= slowLink }
@@ -171,8 +197,8 @@ func (v view) judgeTolerance(text string, spare int) finding {
 		return finding{warning, "majority", text + "; the next failure may stop the cluster" + because, advice}
 	case tolerated < spare:
 		return finding{warning, "majority", claim + because, advice}
-	case v.forPerson && v.Faults.Links == nil && LinksTolerated(voters, c.Needed(), v.links.Work) < spare:
-		claim += " if they reach each other, which could not be checked"
+	case v.Faults.Links == nil && LinksTolerated(voters, c.Needed(), v.links.Work) < spare:
+		claim = text + "; it is unknown how many more failures are tolerated, because not all links were checked"
 	}
 	return finding{ok, "majority", claim, ""}
 }

@@ -132,8 +132,12 @@ func TestHealthSaysThatLinksWereNotChecked(t *testing.T) {
 		}
 		time.Sleep(100 * time.Millisecond)
 		const want = "ok       links      the links from n2 and n3 to the other members were not checked"
-		if out := outputOf(t, s, "health"); !strings.Contains(out, want) {
+		out := outputOf(t, s, "health")
+		if !strings.Contains(out, want) {
 			t.Errorf("want %q, got:\n%s", want, out)
+		}
+		if !strings.Contains(out, "it is unknown how many more failures are tolerated") {
+			t.Errorf("health counts on links that it has not checked:\n%s", out)
 		}
 	})
 }

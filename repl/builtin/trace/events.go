@@ -179,7 +179,7 @@ func (e event) color() func(...any) string {
 		kvv1.Event_KIND_TWO_LEADERS, kvv1.Event_KIND_COMMITTED_LOST, kvv1.Event_KIND_DIVERGED:
 		return bad
 	case kvv1.Event_KIND_PEER_LOST, kvv1.Event_KIND_ACTION, kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_TRANSFER_REQUESTED,
-		kvv1.Event_KIND_WRITE_FAILED:
+		kvv1.Event_KIND_OFFERED_TO_LEAD, kvv1.Event_KIND_WRITE_FAILED:
 		return warning
 	case kvv1.Event_KIND_QUORUM_REGAINED, kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_FAULT_ENDED:
 		return good

@@ -248,7 +248,7 @@ func lineOf(e client.Event) (l Line, ok bool) {
 	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_PEER_LOST,
 		kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_SNAPSHOT_TAKEN, kvv1.Event_KIND_SNAPSHOT_INSTALLED, kvv1.Event_KIND_MEMBER_JOINED,
 		kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_DEMOTED, kvv1.Event_KIND_MEMBER_REMOVED,
-		kvv1.Event_KIND_TRANSFER_REQUESTED,
+		kvv1.Event_KIND_TRANSFER_REQUESTED, kvv1.Event_KIND_OFFERED_TO_LEAD,
 		kvv1.Event_KIND_OVERWRITTEN:
 	default: // votes, and which leader a member follows
 		return l, false

@@ -295,6 +295,7 @@ func howItEnded(r record, leader, next span) string {
 	}
 	challenge := challengeOf(events, r.members, leader, next)
 	deposal := deposalOf(r, leader, next)
+	handedOver := causeOfHandover(events, leader, challenge)
 	stillLed := next.Term != 0 && !leader.To.Before(next.From)
 	switch {
 	case challenge.Cause == kvv1.Event_CAUSE_NO_LEADER && stillLed:
@@ -302,8 +303,10 @@ func howItEnded(r record, leader, next span) string {
 	case deposal.Peer != "":
 		return fmt.Sprintf("stepped down when %s came with the higher term %d", deposal.Peer, deposal.OtherTerm)
 	case challenge.Peer != leader.Member:
-	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && hadSlowDisk(events, leader, challenge.Member):
+	case handedOver == kvv1.Event_CAUSE_SLOW_DISK:
 		return "had a slow disk and asked " + challenge.Member + " to take over"
+	case handedOver == kvv1.Event_CAUSE_BLOCKED_LEADER:
+		return fmt.Sprintf("asked %[1]s to take over, since %[1]s could not connect to its Raft port", challenge.Member)
 	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && challenge.Member == next.Member:
 		return "transferred leadership"
 	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER:
@@ -316,15 +319,24 @@ func howItEnded(r record, leader, next span) string {
 	return "stopped leading"
 }
 
-// hadSlowDisk reports whether a leader's slow disk was the reason of its last request for a transfer, which went to a
-// successor.
-func hadSlowDisk(events []client.Event, leader span, successor string) bool {
+// causeOfHandover returns why a leader has asked a candidate to take over, if the leader has decided that itself. A
+// firewall may hide the leader's events from this shell, so the candidate's offer counts, too.
+func causeOfHandover(events []client.Event, leader span, candidacy client.Event) kvv1.Event_Cause {
+	if candidacy.Cause != kvv1.Event_CAUSE_TRANSFER {
+		return kvv1.Event_CAUSE_UNSPECIFIED
+	}
 	for _, e := range slices.Backward(events) {
-		if e.Kind == kvv1.Event_KIND_TRANSFER_REQUESTED && e.Member == leader.Member {
-			return e.Cause == kvv1.Event_CAUSE_SLOW_DISK && e.Peer == successor
+		isRequest := e.Kind == kvv1.Event_KIND_TRANSFER_REQUESTED && e.Member == leader.Member
+		switch {
+		case isRequest && e.Peer == candidacy.Member:
+			return e.Cause
+		case isRequest:
+			return kvv1.Event_CAUSE_UNSPECIFIED
+		case e.Kind == kvv1.Event_KIND_OFFERED_TO_LEAD && e.Member == candidacy.Member && e.Term == leader.Term:
+			return kvv1.Event_CAUSE_BLOCKED_LEADER
 		}
 	}
-	return false
+	return kvv1.Event_CAUSE_UNSPECIFIED
 }
 
 // recordedEnd says what the leader itself or a playground has recorded about the leader's end, "" for nothing.
@@ -408,6 +420,8 @@ func electionEvents(r record, previous, next span) []event {
 			return e.Member == previous.Member && e.Err != nil
 		case kvv1.Event_KIND_TRANSFER_REQUESTED:
 			return e.Member == previous.Member
+		case kvv1.Event_KIND_OFFERED_TO_LEAD:
+			return e.Term == previous.Term
 		}
 		return false
 	}

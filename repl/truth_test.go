@@ -141,6 +141,11 @@ func playCases(t *testing.T, series *truth.Series) {
 		"missed removal":       "# remote 2; remove leader; # put; kill n2; # look; # obey",
 		"idle slow disk":       "# remote 2; slow-disk n2 1143ms; # look; heal; # glance; slow-disk n2 6s; # wait 10s",
 		"only voter in a hold": "# nodes 1; slow-disk n1 447ms; hold; # look",
+		"blocked leader":       "# remote 3; # block all > leader; # hide leader; # look; # stay",
+		"unheard follower":     "# nodes 3; kill n3; cut n1 n2 -one-way; # wait 5s; start n3; transfer n2; # put",
+		"follower is cut off":  "# remote 3; cut n2 n1; # put",
+		"blocked follower":     "# remote 3; # load; # block n2 > leader; # stay; # look",
+		"no linked majority":   "# remote 3; # block all > leader; # block n2 > n3; # hide leader; # glance; # look",
 		"paused successor": "# nodes 3; kill n1; # put; hold; transfer n3; pause n3; start n1; # wait 20s; " +
 			"release; # put",
 		"why has an old list": "# nodes 3; kill n1; # put; add; # wait 5s; kill all; isolate n1; start n1 n2; " +

@@ -48,7 +48,8 @@ func (m moment) hasSureLeader() bool { return m.leastContacts(m.leader) >= m.nee
 // shellFindsLeader reports whether the shell reaches a leader with a majority, itself or through a follower.
 func (m moment) shellFindsLeader() bool {
 	return m.hasSureLeader() && slices.ContainsFunc(m.voters, func(name string) bool {
-		return m.answers(name) && m.inContact(m.leader, name) && m.members[name].follows == m.leader
+		isLinked := m.inContact(m.leader, name) && m.linked(name, m.leader)
+		return m.answers(name) && isLinked && m.members[name].follows == m.leader
 	})
 }
 

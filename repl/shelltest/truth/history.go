@@ -40,7 +40,11 @@ var memories = []memory{
 	{"a leader had a slow disk", says(formerLeader + `had a slow disk`),
 		afterTerm(func(m moment, leader string) bool { return m.members[leader].sync > 0 })},
 	{"a leader handed over", says(formerLeader + `(transferred leadership|asked n\d to take over)`),
-		afterTerm(func(m moment, leader string) bool { return m.mayTransfer || m.members[leader].sync > 0 })},
+		afterTerm(func(m moment, leader string) bool {
+			return m.mayTransfer || m.members[leader].sync > 0 || m.blocksCallsTo(leader)
+		})},
+	{"a leader was blocked", says(formerLeader + `asked n\d to take over, since n\d could not connect`),
+		afterTerm(moment.blocksCallsTo)},
 	{"how long the outage has lasted", says(`There has been no leader for TIME`),
 		func(past timeline, s said) bool { return s.isBetween(past.outage()) }},
 	{"how long the outage was", says(`There was no leader for TIME`, `after TIME without a leader`),

@@ -60,6 +60,7 @@ type moment struct {
 	at      time.Time
 	members map[string]member
 	faults  []fault.Fault // of the network
+	blocks  []block
 	// leader is the node that believes that it leads, in the highest term. It is "" if none does.
 	leader string
 	// isNewLeader: the moment before had no leader of this term, so an election has ended between the two.
@@ -106,11 +107,12 @@ func (m moment) path(from, to string) (passes bool, delay time.Duration) {
 	return true, delay
 }
 
-// linked reports whether two nodes run, and messages pass between them in both directions.
+// linked reports whether two nodes run, the first can open a connection to the second, and messages pass between them in
+// both directions.
 func (m moment) linked(a, b string) bool {
 	there, _ := m.path(a, b)
 	back, _ := m.path(b, a)
-	return there && back && m.runs(a) && m.runs(b)
+	return there && back && m.runs(a) && m.runs(b) && !slices.Contains(m.blocks, block{a, b})
 }
 
 func (m moment) roundTrip(a, b string) time.Duration {

@@ -25,6 +25,8 @@ import (
 //	# obey         follows the shell's advice until a put succeeds
 //	# mend         ends all troubles, demands a quick put, and compares the outcomes of all puts with the store
 //	# hide NODE…   drops the packets between the shell and these nodes, and no others
+//	# block A > B  drops the connections that the nodes A open to the Raft ports of the nodes B
+//	# unblock      ends all blocks
 //	# reopen       closes the shell and opens a new one
 //	# recreate N   deletes the cluster, and creates another one at its addresses
 type Plan []string
@@ -61,7 +63,7 @@ func Draw(seed uint64) Plan {
 			plan = append(plan, "# wait "+d.duration(0.1, 30), "# reopen")
 		}
 	}
-	return append(plan, "# stay", "# look", "# obey", "# mend")
+	return append(withBlocks(seed, plan), "# stay", "# look", "# obey", "# mend")
 }
 
 // DrawSlowElection returns a plan in which five members with slow disks and slow links lose their leader. Several

@@ -77,47 +77,76 @@ var hindrances = map[string]func(put timeline) time.Duration{
 // leaderSync returns how long a sync of the leader may take, or 0 if there is no leader.
 func (m moment) leaderSync() time.Duration { return m.members[m.leader].longestSync(m.at) }
 
-// able returns the members of all majorities that owe progress and are no slower than a limit.
-func (m moment) able(limit speed) (names []string) {
+// ableMajorities returns the majorities that owe progress and are no slower than a limit.
+func (m moment) ableMajorities(limit speed) (all [][]string) {
 	for majority := range m.majorities(limit) {
 		isExcused := false
 		for _, applies := range excuses {
 			isExcused = isExcused || applies(m, majority)
 		}
 		if !isExcused {
-			names = append(names, majority...)
+			all = append(all, majority)
 		}
+	}
+	return all
+}
+
+// able returns the members of all ableMajorities.
+func (m moment) able(limit speed) (names []string) {
+	for _, majority := range m.ableMajorities(limit) {
+		names = append(names, majority...)
 	}
 	return names
 }
 
-// owedWithin returns the time within which a put has to succeed, or 0 if no progress is owed.
-func (m moment) owedWithin() time.Duration {
-	switch {
-	case m.withPendingSyncs().able(quick) != nil:
-		return promptly
-	case m.able(speed{slowest.sync, quick.roundTrip}) != nil, m.able(speed{quick.sync, slowest.roundTrip}) != nil:
-		return patience
-	case m.able(slowest) != nil:
-		return longPatience
+// owing returns the majorities that owe the quickest put, and the time for that put. The time is 0 if there are none.
+func (m moment) owing() (majorities [][]string, within time.Duration) {
+	if all := m.withPendingSyncs().ableMajorities(quick); all != nil {
+		return all, promptly
 	}
-	return 0
+	slowDisks, slowLinks := speed{slowest.sync, quick.roundTrip}, speed{quick.sync, slowest.roundTrip}
+	if all := append(m.ableMajorities(slowDisks), m.ableMajorities(slowLinks)...); all != nil {
+		return all, patience
+	}
+	if all := m.ableMajorities(slowest); all != nil {
+		return all, longPatience
+	}
+	return nil, 0
 }
 
-// demandPut raises an alarm if a put is owed, and fails or is late. It reports whether a put has succeeded.
+// owedWithin returns the time within which a put has to succeed, or 0 if no progress is owed.
+func (m moment) owedWithin() time.Duration {
+	_, within := m.owing()
+	return within
+}
+
+// demandPut raises an alarm if a put is owed, and fails or is late. It reports whether a put has succeeded. If a
+// majority can work without the leader, it then demands a put of a client that reaches only that majority.
 func (w *world) demandPut() bool {
+	if !w.demandInTime("put", w.put) {
+		return false
+	}
+	if majority := w.truth.now().majorityWithoutLeader(); majority != nil {
+		put := func(timeout time.Duration) error { return w.putThrough(majority, timeout) }
+		w.demandInTime("put through a follower", put)
+	}
+	return true
+}
+
+// demandInTime raises an alarm if a kind of put is owed, and fails or is late. It reports whether the put has succeeded.
+func (w *world) demandInTime(kind string, put func(timeout time.Duration) error) bool {
 	limit := w.truth.now().owedWithin()
 	if limit == 0 {
 		return false
 	}
 	began := time.Now()
-	err := w.put(max(limit, patience)) // so that the transcript shows how late it is
+	err := put(max(limit, patience)) // so that the transcript shows how late it is
 	if limit == promptly {
 		limit += w.extraTime(w.truth.timeline().between(began, time.Now()))
 	}
 	isLate := err != nil || time.Since(began) > limit
 	if isLate && w.truth.now().owedWithin() > 0 { // a pending change of the voters may have ended the duty
-		w.log.alarm(time.Now(), "progress", "no put within %s", limit)
+		w.log.alarm(time.Now(), "progress", "no %s within %s", kind, limit)
 	}
 	return err == nil
 }
@@ -196,7 +225,7 @@ func (w *world) demandRecovery() {
 			pending = max(pending, f.Delay)
 		}
 	}
-	for _, step := range []string{"# hide", "release", "heal", "start all"} {
+	for _, step := range []string{"# hide", "# unblock", "release", "heal", "start all"} {
 		w.take(step)
 	}
 	time.Sleep(pending)

@@ -119,6 +119,10 @@ func (w *world) take(step string) {
 		}
 	case "hide":
 		w.hide(w.named(argument))
+	case "block":
+		w.block(argument)
+	case "unblock":
+		w.unblock()
 	case "reopen":
 		w.person.leave()
 		w.openShell()
@@ -272,6 +276,7 @@ func (w *world) recreate(nodes int) {
 	_ = w.demandOutcomes() // a cluster without a majority cannot be read, and is deleted unchecked
 	w.command("kill all")
 	w.hide(nil)
+	w.unblock()
 	w.truth.change(func(next *moment) { next.replaced = true })
 	w.must(w.playground.Reset(w.ctx, nodes))
 	w.truth.askPlayground()

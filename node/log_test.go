@@ -24,6 +24,7 @@ import (
 
 	"kv/node"
 	"kv/node/nodetest/testsched"
+	"kv/node/playground/faultnet"
 	"kv/node/playground/memnet"
 	"kv/node/playground/pause"
 	"kv/node/storage"
@@ -34,9 +35,10 @@ import (
 // machine runs a node on a host of its own, and keeps what it logs at the default level.
 type machine struct {
 	*node.Node
-	cfg     node.Config
-	host    namedHost
-	process *pause.Process
+	cfg      node.Config
+	host     namedHost
+	firewall *faultnet.Network
+	process  *pause.Process
 
 	mu    sync.Mutex
 	lines []string // guarded by mu
@@ -79,7 +81,7 @@ func (m *machine) logged(t *testing.T) []string {
 
 func (m *machine) start(t *testing.T) {
 	m.process = pause.New()
-	m.process.TCP.Network = m.host
+	m.process.TCP.Network = m.firewall.Firewall(m.cfg.Name, m.host)
 	m.cfg.WrapListener, m.cfg.Network = m.process.Listener, pausedHost{m.host, m.process}
 	n, err := node.Open(m.cfg)
 	if err != nil {
@@ -98,9 +100,15 @@ type machines struct {
 
 func newMachines(t *testing.T, tune func(*node.Config)) *machines {
 	c := &machines{network: memnet.New()}
+	firewall := faultnet.New(faultnet.Config{NameAt: func(address string) string {
+		if ip, isRaftPort := strings.CutSuffix(address, ":9090"); isRaftPort {
+			return "n" + strings.TrimPrefix(ip, "10.0.0.")
+		}
+		return ""
+	}})
 	for i := range 3 {
 		name, ip := fmt.Sprint("n", i+1), fmt.Sprint("10.0.0.", i+1)
-		m := &machine{host: namedHost{c.network.Host(netip.MustParseAddr(ip))}}
+		m := &machine{host: namedHost{c.network.Host(netip.MustParseAddr(ip))}, firewall: firewall}
 		m.cfg = node.Config{
 			Name: name, DataDir: t.TempDir(), Host: ip, Advertise: name,
 			SegmentBytes: 64 << 10, SnapshotBytes: 16 << 10, TrailingEntries: 1, Logger: slog.New(slog.NewTextHandler(m, nil)),
@@ -152,8 +160,8 @@ func (c *machines) forget(t *testing.T) {
 	}
 }
 
-// write writes at a machine twice a second, for a time. Writes may fail.
-func (m *machine) write(t *testing.T, d time.Duration) {
+// connect returns a connection from a machine to its own client port, which the caller must close.
+func (m *machine) connect(t *testing.T) *grpc.ClientConn {
 	security := insecure.NewCredentials()
 	if m.cfg.SecretFile != "" {
 		security = credentials.NewTLS(tlsOf(t, m.Node))
@@ -163,6 +171,12 @@ func (m *machine) write(t *testing.T, d time.Duration) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return conn
+}
+
+// write writes at a machine twice a second, for a time. Writes may fail.
+func (m *machine) write(t *testing.T, d time.Duration) {
+	conn := m.connect(t)
 	defer conn.Close()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second / 2) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -92,8 +92,8 @@ func (b *blockedLeader) run(ctx context.Context) {
 	}
 }
 
-// check tries the last leader that this member has known. It offers to lead for as long as that leader leaves a majority
-// unserved.
+// check tries the last leader that this member has known. It offers to lead for as long as that leader leaves a
+// majority unserved.
 func (b *blockedLeader) check(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

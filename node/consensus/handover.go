@@ -194,9 +194,9 @@ func (i *info) answersInTime(ctx context.Context, s Server) bool {
 	return true
 }
 
-// handOver asks a voter to start an election, and waits for the result. The voter has stored the log up to an index, and
-// event has the cause. handOver reports false if it has not asked, because the log has grown beyond that index, or this
-// member no longer leads.
+// handOver asks a voter to start an election, and waits for the result. The voter has stored the log up to an index,
+// and event has the cause. handOver reports false if it has not asked, because the log has grown beyond that index, or
+// this member no longer leads.
 func (h *handover) handOver(term uint64, to Server, stored uint64, event HandedOver) bool {
 	// The successor has the whole log. A voter that got a further entry would refuse its vote.
 	defer h.library.replicator.Withhold(term)()

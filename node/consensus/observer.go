@@ -291,7 +291,8 @@ func (o replicationObserver) VoteRequested(
 		if !a.Granted {
 			o.explain(&e, string(r.Peer))
 		}
-		if !a.Granted && r.Pre && leader != "" { // the leader does not serve that voter, and may not serve this one either
+		if !a.Granted && r.Pre && leader != "" {
+			// The leader does not serve the candidate, and may not serve this member either.
 			o.library.doubt.raise()
 		}
 		o.cfg.Observer.Observe(e)

@@ -43,8 +43,8 @@ func (t *Transport) Poll(
 	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, req)
 }
 
-// Ping returns nil if a member answers both on the connection of Conn and on that of ReadIndex. It tries both, because a
-// firewall may block a new connection while an older one goes on.
+// Ping returns nil if a member answers both on the connection of Conn and on that of ReadIndex. It tries both, because
+// a firewall may block a new connection while an older one goes on.
 func (t *Transport) Ping(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) error {
 	p, err := t.peers.get(id, addr)
 	if err != nil {

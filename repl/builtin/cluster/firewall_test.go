@@ -18,7 +18,7 @@ func TestHealthNamesBlockedPorts(t *testing.T) {
 		"one follower": {[][2]string{{"n2", "n1"}}, []string{
 			"warning  links      n2 cannot reach the Raft port of n1 at ", "reads fail at n2\n",
 		}, print.ExitOK},
-		"both followers, which are also blocked apart": {[][2]string{{"n2", "n1"}, {"n3", "n1"}, {"n2", "n3"}}, []string{
+		"both followers, and no handover": {[][2]string{{"n2", "n1"}, {"n3", "n1"}, {"n2", "n3"}}, []string{
 			"bad      links      n2 and n3 cannot reach the Raft port of n1 at ", "reads fail at n2 and n3\n",
 		}, print.ExitFailed},
 		"the leader cannot call a follower": {[][2]string{{"n1", "n3"}}, []string{

@@ -107,8 +107,8 @@ func (m moment) path(from, to string) (passes bool, delay time.Duration) {
 	return true, delay
 }
 
-// linked reports whether two nodes run, the first can open a connection to the second, and messages pass between them in
-// both directions.
+// linked reports whether two nodes run, the first can open a connection to the second, and messages pass between them
+// in both directions.
 func (m moment) linked(a, b string) bool {
 	there, _ := m.path(a, b)
 	back, _ := m.path(b, a)

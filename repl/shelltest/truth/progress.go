@@ -133,7 +133,7 @@ func (w *world) demandPut() bool {
 	return true
 }
 
-// demandInTime raises an alarm if a kind of put is owed, and fails or is late. It reports whether the put has succeeded.
+// demandInTime raises an alarm if a kind of put is owed, and fails or is late. It reports whether it has succeeded.
 func (w *world) demandInTime(kind string, put func(timeout time.Duration) error) bool {
 	limit := w.truth.now().owedWithin()
 	if limit == 0 {

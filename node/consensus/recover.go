@@ -121,9 +121,7 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 	if err := s.State.Err(); err != nil {
 		return err
 	}
-	if err := s.State.SkipRevisions(kvv1.ClockJump(known, time.Now())); err != nil {
-		return err
-	}
+	s.State.SkipRevisions(kvv1.ClockJump(known, time.Now()))
 	if err := Seed(s.stores, id, address, s.State); err != nil {
 		return err
 	}

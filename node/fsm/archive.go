@@ -6,8 +6,6 @@ import (
 	"slices"
 	"sort"
 	"strings"
-
-	kvv1 "kv/proto/kv/v1"
 )
 
 // The history loses the changes of all keys alike, so busy keys would push out the changes of quiet keys. From cluster
@@ -131,45 +129,16 @@ func (s *summary) oldestOf(r Range) uint64 {
 // oldestKept returns the first revision of which any change may be kept.
 func (s *summary) oldestKept() uint64 { return cmp.Or(s.archive.oldest, s.oldest) }
 
-// archiveHistory is the automatic compaction from cluster version 6.
-func (s *state) archiveHistory(c *kvv1.ArchiveCommand) error {
-	switch {
-	case s.version < kvv1.Version6:
-		return ErrInvalid
-	case c.GetRevision() > s.revision, c.GetExpiredRevision() >= s.revision:
-		return ErrFutureRevision
-	}
-	// The errors of compactAutomatically only say that the history begins later already.
-	_ = s.compactAutomatically(c.GetExpiredRevision() + 1)
-	s.dropArchive(c.GetExpiredRevision() + 1)
-
-	a, before, ticks := s.archive, s.history, s.ticks // the compaction drops them
-	if a.oldest == 0 {
-		a.oldest, a.timed = s.oldest, s.timed
-	}
-	_ = s.compactAutomatically(c.GetRevision())
-	if a.oldest < s.oldest {
-		s.archive, s.ticks = a.with(before.changes[before.begin:s.history.begin], before.compacted, c.GetBytes()), ticks
-	}
-	return nil
-}
-
-// dropArchive drops what the archive and the ticks have from before a revision.
-func (s *state) dropArchive(revision uint64) {
-	old := s.archive
-	switch {
-	case revision >= s.oldest:
-		s.archive = archive{}
-	case revision > s.oldestKept():
-		a := archive{oldest: revision, timed: s.firstMoment(revision - 1), losses: old.losses.from(revision)}
-		for _, r := range old.runs {
-			if n := len(r.from(revision)); n > 0 {
-				a.runs = append(a.runs, r.last(n))
-			}
+// from returns the archive without what it has from before a revision. timed is the first moment from there on.
+func (a archive) from(revision uint64, timed Moment) archive {
+	old := a.runs
+	a.oldest, a.timed, a.runs, a.losses = revision, timed, nil, a.losses.from(revision)
+	for _, r := range old {
+		if n := len(r.from(revision)); n > 0 {
+			a.runs = append(a.runs, r.last(n))
 		}
-		s.archive = a.counted()
 	}
-	s.ticks = s.ticks.from(s.oldestKept() - 1)
+	return a.counted()
 }
 
 // counted returns the archive with the number and the size of its changes.

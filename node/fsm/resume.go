@@ -13,17 +13,6 @@ package fsm
 //
 // Any other compaction leaves no revision covered: that of a client, a jump, and each one below cluster version 4.
 
-// compactAutomatically is compact for a compaction that no client has asked for.
-func (s *state) compactAutomatically(revision uint64) error {
-	before, changes := s.summary, s.history.kept()
-	if err := s.compact(revision); err != nil {
-		return err
-	}
-	dropped := changes[:len(changes)-len(s.history.kept())]
-	s.covered, s.tombstones = revision-before.resumable(), before.tombstones.with(dropped, maxTombstoneBytes)
-	return nil
-}
-
 func (s *summary) resumable() uint64 { return s.oldest - s.covered }
 
 // Missed tells what a watch that starts at a revision before Oldest needs of the compacted changes. The watch is of a

@@ -159,7 +159,7 @@ func (s *Service) restore(stream grpc.ClientStreamingServer[kvv1.FoundRequest, k
 		}
 	})
 	if err == nil {
-		err = state.SkipRevisions(kvv1.ClockJump(head.GetRevision(), time.Now()))
+		state.SkipRevisions(kvv1.ClockJump(head.GetRevision(), time.Now()))
 	}
 	if err != nil && !errors.As(err, new(*kverr.Error)) {
 		return kverr.ErrInvalid.Withf("the backup cannot be restored: %v", err)

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"sort"
@@ -12,18 +11,18 @@ import (
 // version 6, an automatic compaction therefore moves changes to the archive, whose room the folders share (share.go).
 //
 //	revisions  ╎ gone ╎ archive, with gaps ╎ history ╎
-//	                  archive.oldest       oldest
+//	                  archive.start        oldest
 //
-// A read from the archive is exact, or it is refused. Take a change from archive.oldest up to the history. Either the
+// A read from the archive is exact, or it is refused. Take a change from archive.start up to the history. Either the
 // archive has that change, or the losses cover its folder with at least its revision. So if no folder of a range has a
 // loss after a revision, the archive and the history have all changes of the range after that revision. To undo those
 // changes gives the keys as they were.
 
 // archive has changes from before the history. It is immutable, so views share it. The zero value is no archive.
 type archive struct {
-	// oldest is the first revision that is neither too old nor compacted by a client. It is below that of the history.
-	oldest uint64
-	// timed has the first revision that a time can stand for. It is at least the one before oldest.
+	// start is the first revision that is neither too old nor compacted by a client. It is before the history.
+	start uint64
+	// timed has the first revision that a time can stand for. It is at least the one before start.
 	timed Moment
 	// runs are in the order of their folders, and then of their revisions. A folder has its last changes before the
 	// history, without a gap. So the version that an archived put has made needs no room of its own: it exists right
@@ -115,24 +114,10 @@ func (a *archive) changesFrom(r Range, revision uint64) iter.Seq[Change] {
 	}
 }
 
-// oldestOf returns the first revision from which all changes of a range are kept.
-func (s *summary) oldestOf(r Range) uint64 {
-	oldest := s.oldestKept()
-	for names := range r.folders() {
-		for _, loss := range s.archive.losses.within(names) {
-			oldest = max(oldest, loss.deleted+1)
-		}
-	}
-	return oldest
-}
-
-// oldestKept returns the first revision of which any change may be kept.
-func (s *summary) oldestKept() uint64 { return cmp.Or(s.archive.oldest, s.oldest) }
-
 // from returns the archive without what it has from before a revision. timed is the first moment from there on.
 func (a archive) from(revision uint64, timed Moment) archive {
 	old := a.runs
-	a.oldest, a.timed, a.runs, a.losses = revision, timed, nil, a.losses.from(revision)
+	a.start, a.timed, a.runs, a.losses = revision, timed, nil, a.losses.from(revision)
 	for _, r := range old {
 		if n := len(r.from(revision)); n > 0 {
 			a.runs = append(a.runs, r.last(n))

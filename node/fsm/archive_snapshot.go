@@ -38,11 +38,11 @@ func (w *recordWriter) archived(runs []run) {
 
 func (l *loader) archiveHead(h *kvv1.SnapshotState) error {
 	s, a := l.state, &l.state.archive
-	a.oldest, a.timed = h.GetArchiveOldestRevision(), Moment{h.GetArchiveTimedRevision(), h.GetArchiveTimedAt()}
-	if a.oldest >= s.oldest || (a.oldest != 0 && s.version < kvv1.Version6) {
-		return l.in.corrupt("the archive begins with revision %d", a.oldest)
+	a.start, a.timed = h.GetArchiveOldestRevision(), Moment{h.GetArchiveTimedRevision(), h.GetArchiveTimedAt()}
+	if a.start >= s.oldest || (a.start != 0 && s.version < kvv1.Version6) {
+		return l.in.corrupt("the archive begins with revision %d", a.start)
 	}
-	isReadable := a.oldest != 0 && a.timed.Revision+1 >= a.oldest && a.timed.Revision <= s.revision
+	isReadable := a.start != 0 && a.timed.Revision+1 >= a.start && a.timed.Revision <= s.revision
 	if a.timed != (Moment{}) && !isReadable {
 		return l.in.corrupt("the times of the archive begin with revision %d", a.timed.Revision)
 	}
@@ -51,12 +51,12 @@ func (l *loader) archiveHead(h *kvv1.SnapshotState) error {
 
 // isArchived reports whether the archive may have a change of a revision.
 func (l *loader) isArchived(revision uint64) bool {
-	return revision >= l.state.oldestKept() && revision < l.state.oldest
+	return revision >= l.state.archiveStart() && revision < l.state.oldest
 }
 
 func (l *loader) tick(m *kvv1.SnapshotTick) error {
 	s, revision := l.state, m.GetRevision()
-	isReadable := revision+1 >= s.oldestKept() && revision <= s.revision
+	isReadable := revision+1 >= s.archiveStart() && revision <= s.revision
 	if s.version < kvv1.Version6 || !isReadable || len(s.ticks.from(revision)) > 0 {
 		return l.in.corrupt("the tick at revision %d is invalid or out of order", revision)
 	}

@@ -12,7 +12,7 @@ import kvv1 "kv/proto/kv/v1"
 // compactForClient removes all that is known about the changes before a revision. From cluster version 6, the
 // history may begin later than that revision, if the archive or the tombstones begin earlier.
 func (s *state) compactForClient(revision uint64) error {
-	isBeforeHistory := revision > min(s.oldestKept(), s.resumable()) && revision <= s.oldest
+	isBeforeHistory := revision > min(s.archiveStart(), s.resumable()) && revision <= s.oldest
 	if s.version >= kvv1.Version6 && isBeforeHistory {
 		s.dropArchive(revision)
 		s.covered, s.tombstones = min(s.covered, s.oldest-revision), s.tombstones.from(revision)
@@ -44,11 +44,11 @@ func (s *state) archiveHistory(c *kvv1.ArchiveCommand) error {
 	}
 	s.expire(c.GetExpiredRevision() + 1)
 
-	if s.archive.oldest == 0 {
+	if s.archive.start == 0 {
 		if c.GetRevision() <= s.oldest {
 			return nil
 		}
-		s.archive = archive{oldest: s.oldest, timed: s.timed}
+		s.archive = archive{start: s.oldest, timed: s.timed}
 	}
 	replaced := s.history.compacted
 	changes := s.bury(c.GetRevision())
@@ -110,8 +110,8 @@ func (s *state) dropArchive(revision uint64) {
 	switch {
 	case revision >= s.oldest:
 		s.archive = archive{}
-	case revision > s.oldestKept():
+	case revision > s.archiveStart():
 		s.archive = s.archive.from(revision, s.firstMoment(revision-1))
 	}
-	s.ticks = s.ticks.from(s.oldestKept() - 1)
+	s.ticks = s.ticks.from(s.archiveStart() - 1)
 }

@@ -13,8 +13,6 @@ package fsm
 //
 // Any other compaction leaves no revision covered: that of a client, a jump, and each one below cluster version 4.
 
-func (s *summary) resumable() uint64 { return s.oldest - s.covered }
-
 // Missed tells what a watch that starts at a revision before Oldest needs of the compacted changes. The watch is of a
 // range, and wants its puts, its deletions or both. If ok is false, it may need changes that are gone. Otherwise it
 // needs nothing, or the change that has made the item only, whose previous version is gone.

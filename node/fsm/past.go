@@ -1,0 +1,62 @@
+package fsm
+
+import "cmp"
+
+// past says how far back the store can answer. The history has all changes from oldest on. Of earlier revisions, the
+// archive keeps the changes of some folders, and the tombstones keep which keys were deleted:
+//
+//	changes    ╎ gone ╎ archive, with gaps ╎ history ╎
+//	                  archiveStart()       oldest
+//
+//	deletions  ╎ gone      ╎ tombstones    ╎ history ╎
+//	                       resumable()     oldest
+//
+// A new read should need none of these bounds. It asks oldestOf for its range, or calls readableIn, which does that.
+//
+//	bound           answers
+//	oldestOf(r)     from which revision are all changes of the range r kept, wherever they are?
+//	oldest          the same, for code that cannot read the archive: watches, transactions and etcd's API
+//	resumable()     where may a watch start that has missed nothing? Only Missed needs it
+//	archiveStart()  what is there to drop? It promises no change, so it is only for compactions and snapshots
+type past struct {
+	// oldest is the first revision of the history.
+	oldest uint64
+	// covered is the number of revisions before oldest whose deletions the tombstones cover; see resume.go.
+	covered    uint64
+	tombstones tombstones
+	archive    archive
+	ticks      ticks
+	// timed has the first revision that a time can stand for; see times.go. It is at least the one before oldest.
+	timed Moment
+}
+
+// oldestOf returns the first revision from which all changes of a range are kept.
+func (p *past) oldestOf(r Range) uint64 {
+	oldest := p.archiveStart()
+	for names := range r.folders() {
+		for _, loss := range p.archive.losses.within(names) {
+			oldest = max(oldest, loss.deleted+1)
+		}
+	}
+	return oldest
+}
+
+// archiveStart returns the first revision of which any change may be kept. Without an archive, that is oldest.
+func (p *past) archiveStart() uint64 { return cmp.Or(p.archive.start, p.oldest) }
+
+// resumable returns the first revision that the tombstones or the history cover.
+func (p *past) resumable() uint64 { return p.oldest - p.covered }
+
+// readable returns the revision to read for a requested one, where 0 means the current revision. It allows only the
+// revisions of the history, and the one before. Errors: ErrCompacted, ErrFutureRevision.
+func (s *summary) readable(revision uint64) (uint64, error) {
+	switch {
+	case revision == 0:
+		return s.revision, nil
+	case revision > s.revision:
+		return 0, ErrFutureRevision
+	case revision+1 < s.oldest:
+		return 0, ErrCompacted
+	}
+	return revision, nil
+}

@@ -289,7 +289,7 @@ func (r *Recovery) succession(newID string) ([]byte, error) {
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never
 // take each other for their own. It has the newest cluster version, and Revision rises by at least
-// fsm.RevisionGap. After a crash in the middle the directory can only be recovered again.
+// kvv1.RevisionGap. After a crash in the middle the directory can only be recovered again.
 // Run may be called once.
 func (r *Recovery) Run() error {
 	if !r.id.Recovering {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // Two copies of a directory are recovered one after the other. A member that joins gets the same revision.
@@ -18,7 +18,7 @@ func TestLaterRecoveryContinuesHigher(t *testing.T) {
 	survivor := survivorDir(t)
 	testsched.Virtual(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2027, 1, 6, 0, 0, 0, 0, time.UTC)))
-		ctx, last := testContext(t), uint64(fsm.RevisionGap)
+		ctx, last := testContext(t), uint64(kvv1.RevisionGap)
 		for range 2 {
 			cfg := node.Config{DataDir: filepath.Join(t.TempDir(), "data")}
 			must(0, os.CopyFS(cfg.DataDir, os.DirFS(survivor)))

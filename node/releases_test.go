@@ -30,7 +30,6 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
-	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
@@ -418,7 +417,7 @@ func TestReleaseIsRecovered(t *testing.T) {
 			for kv, err := range list.All() {
 				keys = append(keys, storedKeyOf(must(kv, err)))
 			}
-			if !slices.Equal(keys, c.want.Keys) || list.Revision != c.want.Revision+fsm.RevisionGap {
+			if !slices.Equal(keys, c.want.Keys) || list.Revision != c.want.Revision+kvv1.RevisionGap {
 				t.Errorf("at revision %d the keys are\n%+v, want\n%+v", list.Revision, keys, c.want.Keys)
 			}
 		})

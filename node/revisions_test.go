@@ -10,9 +10,9 @@ import (
 
 	"kv/client"
 	"kv/node"
-	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // The survivor lacks writes that clients have seen.
@@ -46,7 +46,7 @@ func TestRecoveryReusesNoRevision(t *testing.T) {
 				return err == nil
 			})
 		})
-		if got := put(ctx, t, n, "k", "new"); got < fsm.RevisionGap {
+		if got := put(ctx, t, n, "k", "new"); got < kvv1.RevisionGap {
 			t.Errorf("after revision %d comes %d", seen, got)
 		}
 		fresh := must(client.Dial([]string{address}, client.WithDialOptions(testsched.DialOption(t))))

@@ -16,9 +16,6 @@ var cannotAdvance = []error{client.ErrUpgrading, client.ErrPermissionDenied, cli
 // errInUse is why a cluster that could advance has not.
 var errInUse = errors.New("the cluster has had keys before")
 
-// revisionGap is how far client.AdvanceRevision jumps.
-const revisionGap = 1_000_000_000_000
-
 // withClock returns the revision to give to client.AdvanceRevision for the last known revision of the old cluster, so
 // that a later restore continues above an earlier one. The log entry has only the result, so all members agree on it.
 func withClock(known uint64) uint64 { return known + kvv1.ClockJump(known, time.Now()) }
@@ -57,5 +54,5 @@ func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 func (p *Plan) reusesRevisions(revision uint64) bool {
 	b := p.Backup
 	succeeds := b.ClusterID != p.Present.ClusterID && p.Keys == client.Range{} && b.Revision > emptyRevision
-	return revision < b.Revision || succeeds && revision-b.Revision < revisionGap
+	return revision < b.Revision || (succeeds && revision-b.Revision < kvv1.RevisionGap)
 }

@@ -18,7 +18,7 @@ func FromBackup(
 	if head.GetRevision() > MaxJump {
 		return nil, fmt.Errorf("%w: revision %d is too high to continue above it", ErrCorruptSnapshot, head.GetRevision())
 	}
-	l, revision := &loader{in: new(recordReader), state: newState()}, head.GetRevision()+RevisionGap
+	l, revision := &loader{in: new(recordReader), state: newState()}, head.GetRevision()+kvv1.RevisionGap
 	format, version := (&summary{version: cluster.GetVersion()}).snapshotFormat()
 	if err := l.head(&kvv1.SnapshotState{
 		Format: format, ClusterVersion: version,

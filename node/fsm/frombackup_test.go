@@ -32,7 +32,10 @@ func TestFromBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Stats{Revision: 9 + RevisionGap, Oldest: 9 + RevisionGap, Keys: 1, Leases: 1, LastGrant: 1, LiveBytes: 1 + 2*Overhead, Quota: 5000}
+	const jumped = 9 + kvv1.RevisionGap
+	want := Stats{
+		Revision: jumped, Oldest: jumped, Keys: 1, Leases: 1, LastGrant: 1, LiveBytes: 1 + 2*Overhead, Quota: 5000,
+	}
 	want.Resumable = want.Oldest
 	if m.Stats() != want || m.state.leases.last != want.Revision {
 		t.Errorf("%+v, last lease %d", m.Stats(), m.state.leases.last)

@@ -224,7 +224,7 @@ func TestNoTimeReachesBehindAJump(t *testing.T) {
 	recovery := raiseTo(kvv1.Version5)
 	recovery.GetSetCluster().Recovered = true
 	at(t, m, 10, recovery)
-	m, jumped := restored(t, persisted(t, m)), fmt.Sprint(2+RevisionGap)
+	m, jumped := restored(t, persisted(t, m)), fmt.Sprint(2+kvv1.RevisionGap)
 	if before, after := meaning(m, 5, 20), meaning(m, 15, 20); before != "before "+jumped || after != jumped {
 		t.Errorf("before the recovery: %q; after it: %q", before, after)
 	}

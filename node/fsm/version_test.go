@@ -64,7 +64,7 @@ func TestRecoveryJumps(t *testing.T) {
 	set := &kvv1.SetClusterCommand{Id: "new", Version: kvv1.Version3, Recovered: true}
 	do(t, m, must(&kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: set}}))
 	m = restored(t, persisted(t, m))
-	if r := do(t, m, put("b", "1")); r.Revision != 3+RevisionGap+1 {
+	if r := do(t, m, put("b", "1")); r.Revision != 3+kvv1.RevisionGap+1 {
 		t.Errorf("the next revision is %d", r.Revision)
 	}
 	m = restored(t, persisted(t, m))
@@ -76,7 +76,8 @@ func TestRecoveryJumps(t *testing.T) {
 	if it, _, _ := m.Get([]byte("a")); it.ModRevision != 3 {
 		t.Errorf("the old key is %+v", it)
 	}
-	if lease := do(t, m, must(grantCommand(1000))).Response.(*kvv1.GrantLeaseResponse).GetLease(); lease < RevisionGap {
+	lease := do(t, m, must(grantCommand(1000))).Response.(*kvv1.GrantLeaseResponse).GetLease()
+	if lease < kvv1.RevisionGap {
 		t.Errorf("the next lease is %d", lease)
 	}
 }
@@ -87,13 +88,13 @@ func TestOnlyAStoreThatNeverHadAKeyAdvances(t *testing.T) {
 	if r := do(t, m, must(advanceCommand(MaxJump+1))); r.Err != ErrInvalid || r.Revision != 1 {
 		t.Errorf("beyond 2^53: %+v", r)
 	}
-	if r := do(t, m, must(advanceCommand(21))); r.Revision != 21+RevisionGap {
+	if r := do(t, m, must(advanceCommand(21))); r.Revision != 21+kvv1.RevisionGap {
 		t.Errorf("a new store: %+v", r)
 	}
 	do(t, m, put("a", "1"))
 	used := do(t, m, del("a")).Revision
 	do(t, m, must(compactCommand(used)))
-	if r := do(t, m, must(advanceCommand(5*RevisionGap))); r.Revision != used {
+	if r := do(t, m, must(advanceCommand(5*kvv1.RevisionGap))); r.Revision != used {
 		t.Errorf("a store that had a key: %+v", r)
 	}
 }

@@ -74,7 +74,7 @@ func TestNoProgressPastAJump(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Do(&kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: &kvv1.SetClusterCommand{Id: "c", Name: "c", Version: 3, Recovered: true}}})
-	if s.Revision() < fsm.RevisionGap || w.Progress() != 1 {
+	if s.Revision() < kvv1.RevisionGap || w.Progress() != 1 {
 		t.Fatalf("before the hub knows of revision %d: progress %d", s.Revision(), w.Progress())
 	}
 	s.hub.Publish()

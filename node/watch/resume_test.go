@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -254,7 +253,7 @@ func (w *world) run(steps int) {
 			w.compact(false)
 		case n == 62 && w.padding == "":
 			w.setCluster(&kvv1.SetClusterCommand{Recovered: true})
-			w.revision += fsm.RevisionGap
+			w.revision += kvv1.RevisionGap
 			w.floor = w.revision
 		case n == 63 || (n > 380 && w.padding == ""):
 			w.reload()

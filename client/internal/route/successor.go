@@ -17,12 +17,8 @@ import (
 // made. A request only starts the search. The search has its own goroutine and asks all addresses itself, so its
 // result does not depend on the deadline of any request.
 
-const (
-	// surveyInterval is the pause between two questions to all addresses.
-	surveyInterval = 500 * time.Millisecond
-	// revisionJump is the least revision at which a restored or recovered cluster continues.
-	revisionJump = 1_000_000_000_000
-)
+// surveyInterval is the pause between two questions to all addresses.
+const surveyInterval = 500 * time.Millisecond
 
 // ErrReconnecting is the cause of an ErrClusterMismatch that later requests may not get.
 var ErrReconnecting = errors.New("the client is reconnecting")
@@ -136,7 +132,7 @@ func (s *succession) admits(status *kvv1.StatusResponse) bool {
 	h := status.GetHeader()
 	_, isExcluded := s.excluded.Load(h.GetClusterId())
 	begin := min(status.GetOldestRevision(), h.GetRevision())
-	return !isExcluded && h.GetLeader().GetName() != "" && begin > max(s.seen.Load(), revisionJump)
+	return !isExcluded && h.GetLeader().GetName() != "" && begin > max(s.seen.Load(), kvv1.RevisionGap)
 }
 
 // offer asks Config.Reconnect. Close does not wait for that function, which may therefore call Close.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -75,5 +74,6 @@ func (r *run) checkRestored(name string) {
 	}
 	kvs := slices.DeleteFunc(page.GetKvs(), func(kv *kvv1.KeyValue) bool { return !bytes.HasPrefix(kv.GetKey(), []byte("backup")) })
 	revision := page.GetHeader().GetRevision()
-	r.expect(len(kvs) == backupKeys && revision >= backupRevision+fsm.RevisionGap, partRestored, "%s has %d keys at revision %d", name, len(kvs), revision)
+	r.expect(len(kvs) == backupKeys && revision >= backupRevision+kvv1.RevisionGap, partRestored,
+		"%s has %d keys at revision %d", name, len(kvs), revision)
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -142,7 +141,7 @@ func (r *run) checkWatch(w *watch, l *ledger) {
 	// Each revision changes a key. This finds a change that no client has learned of, such as the end of a lease.
 	revisions := slices.CompactFunc(slices.Clone(w.got), func(a, b change) bool { return a.revision == b.revision })
 	before := w.start - 1
-	if w.start > fsm.RevisionGap { // it may start at a jump, which is the only revision without a change
+	if w.start > kvv1.RevisionGap { // it may start at a jump, which is the only revision without a change
 		before = w.start
 	}
 	if w.wantsAll() && before+uint64(len(revisions)) < w.complete {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-const gap = 1_000_000_000_000
+const gap = RevisionGap
 
 func jumped(known uint64, now time.Time) uint64 { return known + gap + ClockJump(known, now) }
 

@@ -66,10 +66,6 @@ func (u undoCheck) isGone(ctx context.Context) bool {
 	}
 }
 
-// revisionJump is how far a restore at least advances a cluster that never had a key, if it does. That compacts all
-// earlier revisions; see client.AdvanceRevision.
-const revisionJump = 1_000_000_000_000
-
 // note says how to undo a plan, also one that stopped on the way.
 func (u undoCheck) note(ctx context.Context, r backup.Result) {
 	if r.Put+r.Delete == 0 {
@@ -81,7 +77,7 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 	}
 	var how string
 	switch {
-	case r.Revision >= p.Present.Revision+revisionJump:
+	case r.Revision >= p.Present.Revision+kvv1.RevisionGap: // the restore has made the revision jump
 		how = "The cluster had no keys before."
 	case !p.Atomic() && u.isGone(ctx):
 		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."

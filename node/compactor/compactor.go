@@ -13,8 +13,8 @@ import (
 )
 
 // Limits bounds the history. Compaction starts when a limit is exceeded by a tenth, so that
-// it happens now and then and not with every write. The newest revision always stays,
-// and so does one that lies across a limit: only whole revisions beyond it are compacted.
+// it happens now and then and not with every write. The newest revision always stays.
+// A revision that lies across a limit stays while the quota has room for it.
 type Limits struct {
 	// Changes bounds only the history, and not the archive.
 	Changes int
@@ -125,6 +125,10 @@ func (c *Compactor) compaction(limits Limits, expired uint64) *kvv1.Command {
 	if changes > limits.Changes+limits.Changes/slack || bytes > limits.Bytes+limits.Bytes/slack {
 		view := c.cfg.Machine.View()
 		first = max(first, view.RevisionThatKeeps(limits.Changes, historyBytes))
+		if stats.Quota != 0 { // a revision that lies across the limit may use only what the data leaves free
+			free := stats.Quota - min(stats.LiveBytes, stats.Quota)
+			first = max(first, view.RevisionThatFits(limits.Bytes-min(stats.ArchiveBytes, archiveBytes)+free))
+		}
 		view.Release()
 	}
 	isArchiveDue := stats.ArchiveOldest != 0 && (expired >= stats.ArchiveOldest || stats.ArchiveBytes > archiveBytes)

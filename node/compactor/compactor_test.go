@@ -142,6 +142,27 @@ func TestLargeRevisionOutlastsTheNextWrite(t *testing.T) {
 	}
 }
 
+// A deletion of 100 keys stays in a history for 20, until the store is filled again by more than those 20.
+func TestLargeRevisionStaysWhileTheQuotaHasRoom(t *testing.T) {
+	t.Parallel()
+	const size = 13 + fsm.Overhead
+	m, value := fsmtest.New(t), strings.Repeat("v", 9)
+	c := New(Config{Machine: m.Machine, Limits: fixed(Limits{Changes: 1000, Bytes: 20 * size, Age: time.Hour})})
+	m.Do(&kvv1.Command{Op: &kvv1.Command_SetQuota{SetQuota: &kvv1.SetQuotaCommand{Bytes: 100 * size}}})
+	for i := range 100 {
+		m.Put(value, fmt.Sprintf("k%03d", i))
+	}
+	all := &kvv1.DeleteRequest{Range: &kvv1.Range{From: []byte("k"), To: []byte("l")}}
+	m.Do(&kvv1.Command{Op: &kvv1.Command_Delete{Delete: all}})
+	deletion := m.Revision()
+	for i := 1; i <= 21; i++ {
+		m.Put(value, fmt.Sprintf("k%03d", i))
+		if first := firstToKeep(c, 0); (first > deletion) != (i > 20) {
+			t.Fatalf("with %d new keys, the history should start with %d; the deletion is %d", i, first, deletion)
+		}
+	}
+}
+
 // Without changes the leader sleeps; a change wakes it.
 func TestRunWaitsForChanges(t *testing.T) {
 	t.Parallel()

@@ -56,7 +56,8 @@ func (c *config) define(f *flag.FlagSet) {
 		"measure these `GROUPS`: all but width, or some of "+strings.Join(groupNames, ","))
 	f.StringVar(&c.systems, "systems", "all", "measure these `SYSTEMS`: all that are there, or some of "+strings.Join(systemNames, ","))
 	f.StringVar(&c.roundTrips, "rtt", "0,2ms,20ms", "measure the points with these round trip `TIMES` between members; 0 is loopback")
-	f.StringVar(&c.points, "points", "put=1,put=16,put=256,get=1,get=16,get=256", "`OPERATION=CLIENTS,…` to measure; gets are linearizable")
+	f.StringVar(&c.points, "points", "put=1,put=16,put=256,get=1,get=16,get=256",
+		"`OPERATION=CLIENTS,…` to measure; a get is linearizable, and a txn puts 100 keys")
 	f.StringVar(&c.etcd, "etcd", "", "run this `PROGRAM` as etcd (default: build it)")
 	f.StringVar(&c.workloads, "workloads", "all",
 		"workloads: measure these `NAMES`: all, or some of "+strings.Join(workloadNames(), ","))

@@ -84,6 +84,12 @@ func (t etcdTarget) doWithin(ctx context.Context, op load.Op, timeout time.Durat
 		var got *clientv3.GetResponse
 		got, err = t.c.Get(ctx, op.Key)
 		missed = err == nil && len(got.Kvs) == 0
+	case load.Txn:
+		var puts []clientv3.Op
+		for _, key := range txnKeys(op.Key) {
+			puts = append(puts, clientv3.OpPut(key, string(op.Value)))
+		}
+		_, err = t.c.Txn(ctx).Then(puts...).Commit()
 	default:
 		return false, errKind
 	}
@@ -93,7 +99,7 @@ func (t etcdTarget) doWithin(ctx context.Context, op load.Op, timeout time.Durat
 	return missed, nil
 }
 
-var errKind = errors.New("only put and get are compared")
+var errKind = errors.New("only put, get and txn are compared")
 
 func etcdFailure(err error) *load.Failure {
 	code := status.Code(err)

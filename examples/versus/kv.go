@@ -90,6 +90,13 @@ func (t kvTarget) do(ctx context.Context, op load.Op) (missed bool, err error) {
 	case load.Get:
 		got, err := t.c.Get(ctx, op.Key)
 		return err == nil && got.KV == nil, err
+	case load.Txn:
+		var txn client.Txn
+		for _, key := range txnKeys(op.Key) {
+			txn.Then = append(txn.Then, client.OpPut(key, op.Value))
+		}
+		_, err = t.c.Txn(ctx, txn)
+		return false, err
 	}
 	return false, errKind
 }

@@ -22,6 +22,15 @@ const (
 	preloaders = 1024
 )
 
+// txnKeys returns the 100 keys that a transaction puts: those that differ from a key only in its last two digits.
+func txnKeys(key string) []string {
+	keys := make([]string, 100)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%s%02d", key[:len(key)-2], i)
+	}
+	return keys
+}
+
 // point is what to measure: a kind of operation, the number of clients, and their access.
 type point struct {
 	kind    load.Kind
@@ -38,11 +47,14 @@ func parsePoints(s string, via access) ([]point, error) {
 		name, number, _ := strings.Cut(strings.TrimSpace(part), "=")
 		clients, err := strconv.Atoi(number)
 		p := point{load.Put, clients, via}
-		if name == load.Get.String() {
+		switch name {
+		case load.Get.String():
 			p.kind = load.Get
+		case load.Txn.String():
+			p.kind = load.Txn
 		}
 		if err != nil || clients < 1 || name != p.kind.String() {
-			return nil, fmt.Errorf("%q is wrong; give put or get and a number of clients, as in put=64", part)
+			return nil, fmt.Errorf("%q is wrong; give put, get or txn and a number of clients, as in put=64", part)
 		}
 		all = append(all, p)
 	}

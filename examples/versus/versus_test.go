@@ -19,11 +19,11 @@ import (
 
 func TestParsePoints(t *testing.T) {
 	t.Parallel()
-	got, err := parsePoints("put=1, get=64", ownClient)
-	if err != nil || fmt.Sprint(got) != "[put C=1 get C=64]" {
+	got, err := parsePoints("put=1, get=64,txn=2", ownClient)
+	if err != nil || fmt.Sprint(got) != "[put C=1 get C=64 txn C=2]" {
 		t.Errorf("%v, %v", got, err)
 	}
-	for _, s := range []string{"", "put", "put=", "put=0", "put=x", "txn=1", "get=1,,"} {
+	for _, s := range []string{"", "put", "put=", "put=0", "put=x", "cas=1", "get=1,,"} {
 		if got, err := parsePoints(s, ownClient); err == nil {
 			t.Errorf("%q is %v", s, got)
 		}

@@ -267,7 +267,7 @@ func TestReleaseOpensWhole(t *testing.T) {
 					nodes = append(nodes, must(c.open(order[2], nil)))
 					for _, n := range nodes {
 						await(ctx, t, "the newest format", func() bool {
-							return format(filepath.Join(c.dir, n.Name())) == "kv data format 9"
+							return format(filepath.Join(c.dir, n.Name())) == "kv data format 10"
 						})
 					}
 					c.check(ctx, cl, order...)
@@ -404,7 +404,7 @@ func TestReleaseIsRecovered(t *testing.T) {
 				t.Errorf("a dry run has changed the directory to %s", format(dir))
 			}
 			r = must(node.OpenRecovery(canceled(), dir))
-			if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 9" {
+			if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 10" {
 				t.Fatalf("%s: %v", format(dir), err)
 			}
 			must(c.open("n1", nil))

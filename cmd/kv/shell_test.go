@@ -156,7 +156,7 @@ func TestHelp(t *testing.T) {
 		{"put -help", 0, []string{"put KEY"}},
 		{"help nope", 2, []string{`"nope"`}},
 		{"-version", 0, []string{"kv "}},
-		{"version -v", 0, []string{"kv 0.", "commit ", "go1.", "protocol version 6", "data format 9"}},
+		{"version -v", 0, []string{"kv 0.", "commit ", "go1.", "protocol version 7", "data format 10"}},
 		{"-addr localhost:1 -o json version", 0, []string{`{"version":"`}},
 		{"help node", 0, []string{"-bootstrap", "-join", "$KV_PORT (default 8080)", "$RAFT_PORT (default 9090)", "$DATA_DIR", "$NODE_ID"}},
 		{"node -h", 0, []string{"-bootstrap"}},

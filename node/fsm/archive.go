@@ -8,7 +8,7 @@ import (
 )
 
 // The history loses the changes of all keys alike, so busy keys would push out the changes of quiet keys. From cluster
-// version 6, an automatic compaction therefore moves changes to the archive, whose room the folders share (share.go).
+// version 6, an automatic compaction therefore moves changes to the archive, whose room the folders share (quiet.go).
 //
 //	revisions  ╎ gone ╎ archive, with gaps ╎ history ╎
 //	                  archive.start        oldest
@@ -31,6 +31,12 @@ type archive struct {
 	// losses have a tombstone for each folder that has lost changes. Its key is the folder, and its field deleted is
 	// the revision of the last of those changes.
 	losses tombstones
+	// tallies count the revisions that folders have lost, and limit is the size that the last compaction has given the
+	// archive. Both are empty below cluster version 7.
+	tallies tallies
+	limit   uint64
+	// quietBytes is the weight of the quiet folders; see quiet.go.
+	quietBytes uint64
 	// changes is the number of changes, and bytes the size of the versions that they have replaced.
 	changes int
 	bytes   uint64
@@ -117,7 +123,8 @@ func (a *archive) changesFrom(r Range, revision uint64) iter.Seq[Change] {
 // from returns the archive without what it has from before a revision. timed is the first moment from there on.
 func (a archive) from(revision uint64, timed Moment) archive {
 	old := a.runs
-	a.start, a.timed, a.runs, a.losses = revision, timed, nil, a.losses.from(revision)
+	a.start, a.timed, a.runs = revision, timed, nil
+	a.losses, a.tallies = a.losses.from(revision), a.tallies.from(revision)
 	for _, r := range old {
 		if n := len(r.from(revision)); n > 0 {
 			a.runs = append(a.runs, r.last(n))
@@ -126,13 +133,16 @@ func (a archive) from(revision uint64, timed Moment) archive {
 	return a.counted()
 }
 
-// counted returns the archive with the number and the size of its changes.
+// counted returns the archive with the figures that follow from its changes.
 func (a archive) counted() archive {
-	a.changes, a.bytes = 0, 0
-	for _, r := range a.runs {
-		a.changes += len(r.changes)
-		for i := range r.changes {
-			a.bytes += uint64(r.changes[i].size)
+	a.changes, a.bytes, a.quietBytes = 0, 0, 0
+	for f := range a.folders(scaleOf(a.limit)) {
+		for c := range f.changes() {
+			a.changes++
+			a.bytes += uint64(c.size)
+		}
+		if f.group != groupBusy {
+			a.quietBytes += uint64(f.weight)
 		}
 	}
 	return a

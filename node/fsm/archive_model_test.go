@@ -77,7 +77,7 @@ func (g *archiveRig) command() *kvv1.Command {
 	case x < 770:
 		return advanceCommand(0)
 	case x < 790:
-		return raiseTo(kvv1.Version6)
+		return raiseTo(min(g.m.Version()+1, kvv1.ProtocolVersion))
 	case !hasArchive:
 		return &kvv1.Command{Op: compactCommand(g.recent(20)).GetOp(), Automatic: true}
 	case x < 850:
@@ -314,7 +314,7 @@ func (g *archiveRig) check(m *Machine) {
 	}
 }
 
-// TestArchiveAgainstModel begins at cluster version 5, which rises at a random step.
+// TestArchiveAgainstModel begins at cluster version 5, which rises at random steps.
 func TestArchiveAgainstModel(t *testing.T) {
 	t.Parallel()
 	counts := make(map[string]int)

@@ -16,6 +16,17 @@ func (w *recordWriter) ticks(ts ticks) {
 	}
 }
 
+func (w *recordWriter) tallies(ts tallies) {
+	for _, t := range ts {
+		m := &kvv1.SnapshotTally{Folder: []byte(t.folder)}
+		for _, b := range t.batches {
+			next := &kvv1.SnapshotTally_Batch{FirstRevision: b.first, Revisions: uint32(b.revisions)}
+			m.Batches = append(m.Batches, next)
+		}
+		w.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Tally{Tally: m}})
+	}
+}
+
 func (w *recordWriter) archived(runs []run) {
 	var m kvv1.SnapshotArchived // all records use the same messages
 	var prev, deletion kvv1.KeyValue
@@ -41,6 +52,10 @@ func (l *loader) archiveHead(h *kvv1.SnapshotState) error {
 	a.start, a.timed = h.GetArchiveOldestRevision(), Moment{h.GetArchiveTimedRevision(), h.GetArchiveTimedAt()}
 	if a.start >= s.oldest || (a.start != 0 && s.version < kvv1.Version6) {
 		return l.in.corrupt("the archive begins with revision %d", a.start)
+	}
+	a.limit = h.GetArchiveLimit()
+	if a.limit != 0 && (a.start == 0 || s.version < kvv1.Version7) {
+		return l.in.corrupt("the archive cannot have a limit of %d bytes", a.limit)
 	}
 	isReadable := a.start != 0 && a.timed.Revision+1 >= a.start && a.timed.Revision <= s.revision
 	if a.timed != (Moment{}) && !isReadable {
@@ -71,6 +86,22 @@ func (l *loader) loss(m *kvv1.SnapshotTombstone) error {
 	}
 	a.losses = append(a.losses, t)
 	return l.enter(sectionLosses)
+}
+
+func (l *loader) tally(m *kvv1.SnapshotTally) error {
+	a, t := &l.state.archive, tally{folder: string(m.GetFolder())}
+	isValid := l.state.version >= kvv1.Version7 && len(m.GetBatches()) > 0 && len(a.tallies) < maxTallies
+	var last uint64
+	for _, b := range m.GetBatches() {
+		first := b.GetFirstRevision()
+		isValid = isValid && l.isArchived(first) && first >= last && b.GetRevisions() > 0
+		t.batches, last = append(t.batches, batch{first, int(b.GetRevisions())}), first
+	}
+	if n := len(a.tallies); !isValid || (n > 0 && a.tallies[n-1].folder >= t.folder) {
+		return l.in.corrupt("the tally of the archive in %q is invalid or out of order", t.folder)
+	}
+	a.tallies = append(a.tallies, t)
+	return l.enter(sectionTallies)
 }
 
 func (l *loader) archived(m *kvv1.SnapshotArchived) error {

@@ -29,9 +29,11 @@ func tickCommand(elapsed time.Duration) *kvv1.Command {
 
 // withArchive returns a machine whose archive has a put, an overwrite and a deletion in quiet/, at revisions 2 to 4. It
 // has lost changes of busy/.
-func withArchive(t testing.TB) *Machine {
+func withArchive(t testing.TB) *Machine { return withArchiveAt(t, kvv1.ProtocolVersion) }
+
+func withArchiveAt(t testing.TB, version uint32) *Machine {
 	m := New(Options{})
-	at(t, m, 1, raiseTo(kvv1.Version6))
+	at(t, m, 1, raiseTo(version))
 	at(t, m, 2, putCommand("quiet/k", "first secret"), putCommand("quiet/k", "second secret"), tickCommand(0))
 	at(t, m, 3, deleteRange("quiet/", "quiet0"), tickCommand(time.Minute))
 	for i := range 10 {
@@ -57,15 +59,22 @@ func readPast(m *Machine) {
 // Every later release must share the archive in the same way, or its members would diverge.
 func TestGoldenArchive(t *testing.T) {
 	t.Parallel()
-	m := withArchive(t)
-	for round := range 4 {
-		for i := range 200 {
-			at(t, m, 20+round, putCommand(fmt.Sprint("a/", i%7, "/", i*round%13, "/k"), strings.Repeat("v", i)))
+	files := map[uint32]string{kvv1.Version6: "hash-archive.hex", kvv1.Version7: "hash-archive-7.hex"}
+	for version, file := range files {
+		m := withArchiveAt(t, version)
+		for round := range 4 {
+			for i := range 200 {
+				at(t, m, 20+round, putCommand(fmt.Sprint("a/", i%7, "/", i*round%13, "/k"), strings.Repeat("v", i)))
+				if version >= kvv1.Version7 {
+					at(t, m, 20+round, putCommand(fmt.Sprint("busy/", i%(1+round), "/k"), ""))
+				}
+			}
+			compaction := archiveCommand(m.Revision(), 100_000, 2)
+			at(t, m, 20+round, deleteRange("a/1", "a/3"), tickCommand(time.Hour), compaction)
 		}
-		at(t, m, 20+round, deleteRange("a/1", "a/3"), tickCommand(time.Hour), archiveCommand(m.Revision(), 100_000, 2))
+		hash := m.Hash()
+		sameAsGolden(t, file, hash[:])
 	}
-	hash := m.Hash()
-	sameAsGolden(t, "hash-archive.hex", hash[:])
 }
 
 func TestSnapshotHasArchivedValuesOnceUntilTheyAreRemoved(t *testing.T) {
@@ -173,8 +182,8 @@ func TestWhatOutlastsBusyKeys(t *testing.T) {
 		write        func(i int) []byte
 		stays        bool
 	}{
-		"a busy sibling":       {"prod/config/", 20_000, 300_000, puts("prod/metrics/%d"), true},
-		"too large":            {"prod/config/", 30_000, 300_000, puts("prod/metrics/%d"), false},
+		"a busy sibling":       {"prod/config/", 60_000, 300_000, puts("prod/metrics/%d"), true},
+		"too large":            {"prod/config/", 140_000, 300_000, puts("prod/metrics/%d"), false},
 		"a busy parent":        {"prod/config/", 1000, 300_000, puts("prod/%d"), true},
 		"keys without a slash": {"shop/", 1000, 300_000, puts("shop%d"), true},
 		"many folders":         {"shop/", 1000, 300_000, puts("user%d/x"), true},
@@ -188,12 +197,13 @@ func TestWhatOutlastsBusyKeys(t *testing.T) {
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, r := &loaded{Machine: atVersion(t, kvv1.Version6), t: t}, prefixed(tt.quiet)
+			l, r := &loaded{Machine: atVersion(t, kvv1.Version7), t: t}, prefixed(tt.quiet)
 			for i := range tt.keys {
 				l.add(put(fmt.Sprint(tt.quiet, i), value))
 			}
 			l.flush()
 			before := l.Revision()
+			do(t, l.Machine, must(compactCommand(before))) // otherwise so many puts would make the folder busy
 			l.add(must(deleteRange(r.From, r.To)))
 			for i := range tt.writes {
 				l.add(tt.write(i))
@@ -205,7 +215,8 @@ func TestWhatOutlastsBusyKeys(t *testing.T) {
 				t.Errorf("the history begins at %d, and revision %d has the error %v", v.oldest, before, err)
 			}
 			a, losses := v.archive, v.archive.losses.bytes()
-			if a.changes > maxArchived || a.bytes > defaultArchiveBytes || losses > maxLossBytes {
+			const mostChanges = defaultArchiveBytes / Overhead
+			if a.changes > mostChanges || a.bytes > defaultArchiveBytes || losses > maxLossBytes {
 				t.Errorf("the archive has %d changes, %d bytes, and %d bytes of losses", a.changes, a.bytes, losses)
 			}
 		})
@@ -215,7 +226,7 @@ func TestWhatOutlastsBusyKeys(t *testing.T) {
 // If the losses are merged to prefixes, they still cover each folder that has lost a change.
 func TestManyLossesHideNone(t *testing.T) {
 	t.Parallel()
-	m, padding := atVersion(t, kvv1.Version6), strings.Repeat("_", maxFolderBytes-20)
+	m, padding := atVersion(t, kvv1.Version7), strings.Repeat("_", maxFolderBytes-20)
 	key := func(i int) string { return fmt.Sprint("busy/", i, padding, "/k") }
 	do(t, m, put("quiet/k", "v"))
 	const folders = 3 * maxLossBytes / maxFolderBytes
@@ -241,7 +252,7 @@ func TestManyLossesHideNone(t *testing.T) {
 // its range. The longest and deepest keys must not make that expensive, and their answers stay exact.
 func TestLongKeysHaveShortFolders(t *testing.T) {
 	t.Parallel()
-	m, deep := atVersion(t, kvv1.Version6), strings.Repeat("a/", 16_000)
+	m, deep := atVersion(t, kvv1.Version7), strings.Repeat("a/", 16_000)
 	key := func(i int) string { return fmt.Sprint(deep, i, "/k") }
 	for i := range 10 { // at the revisions 2 to 11
 		do(t, m, put(key(i), "v"))
@@ -274,14 +285,25 @@ func BenchmarkArchive(b *testing.B) {
 	}{
 		{"one-folder", "metrics/%[1]d", 100}, {"100-folders", "metrics/%[2]d/%[1]d", 100},
 		{"100000-folders", "metrics/%[1]d/x", 100}, {"churn", "jobs/%[1]d", 100}, {"4KiB", "metrics/%[1]d", 4096},
+		{"transactions", "metrics/%[1]d", 100}, {"transactions-in-100000-folders", "metrics/%[1]d/x", 100},
 	} {
-		for _, version := range []uint32{kvv1.Version5, kvv1.Version6} {
+		for _, version := range []uint32{kvv1.Version5, kvv1.Version6, kvv1.Version7} {
 			b.Run(fmt.Sprint(shape.name, "/version=", version), func(b *testing.B) {
 				l, random, before := &loaded{Machine: atVersion(b, version), t: b}, rand.New(rand.NewPCG(1, 2)), heap()
 				var data []byte
 				value := make([]byte, shape.valueBytes)
+				txn, n := new(kvv1.TxnRequest), 0
 				change := func() {
-					n := random.IntN(100_000)
+					if strings.HasPrefix(shape.name, "transactions") { // of 100 different keys
+						n = (n + 1 + random.IntN(1000)) % 100_000
+						txn.Success = append(txn.Success, putOp(fmt.Sprintf(shape.format, n), string(value)))
+						if len(txn.Success) == 100 {
+							l.add(must(&kvv1.Command{Op: &kvv1.Command_Txn{Txn: txn}}))
+							txn.Success = txn.Success[:0]
+						}
+						return
+					}
+					n = random.IntN(100_000)
 					key := fmt.Appendf(nil, shape.format, n, n%100)
 					data = appendPut(data[:0], &kvv1.PutRequest{Key: key, Value: value}, nil)
 					if shape.name == "churn" && l.state.get(key) != nil {
@@ -289,7 +311,7 @@ func BenchmarkArchive(b *testing.B) {
 					}
 					l.add(data)
 				}
-				for range 200_000 {
+				for range 400_000 {
 					change()
 				}
 				l.pauses = []time.Duration{0}

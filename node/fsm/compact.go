@@ -50,6 +50,9 @@ func (s *state) archiveHistory(c *kvv1.ArchiveCommand) error {
 		}
 		s.archive = archive{start: s.oldest, timed: s.timed}
 	}
+	if s.version >= kvv1.Version7 {
+		s.archive.limit = c.GetBytes()
+	}
 	replaced := s.history.compacted
 	changes := s.bury(c.GetRevision())
 	s.archive = s.archive.with(changes, replaced, c.GetBytes())

@@ -17,7 +17,7 @@ import "cmp"
 //	oldestOf(r)     from which revision are all changes of the range r kept, wherever they are?
 //	oldest          the same, for code that cannot read the archive: watches, transactions and etcd's API
 //	resumable()     where may a watch start that has missed nothing? Only Missed needs it
-//	archiveStart()  what is there to drop? It promises no change, so it is only for compactions and snapshots
+//	archiveStart()  before which revision is nothing kept? It does not promise that any later change is kept
 type past struct {
 	// oldest is the first revision of the history.
 	oldest uint64

@@ -1,161 +1,101 @@
 package fsm
 
 import (
-	"cmp"
-	"math"
 	"slices"
 	"sort"
 	"strings"
 )
 
-// This file adds changes to the archive, and decides which changes the archive loses when it is full.
+// This file decides which changes the archive loses when it is full. First the groups of quiet.go divide the archive,
+// and then the folders of each group share its part.
 
-// These limits are part of the state machine: all members must have the same.
-const (
-	// maxArchived bounds the number of archived changes, and so the time of a compaction.
-	maxArchived = 50_000
-	// maxFolderBytes bounds the name of a folder. So it bounds the time to sort folders, the memory for their losses,
-	// and the number of folders around a key.
-	maxFolderBytes = 512
-	// maxLossBytes bounds archive.losses, as maxTombstoneBytes bounds the tombstones of keys.
-	maxLossBytes = 1 << 20
-	// archiveAtOnce is the number of changes that are added in one step. It bounds the memory of that step.
-	archiveAtOnce = 1 << 16
-)
-
-// with returns the archive with the changes of some later revisions, in at most limit bytes. replaced is the value of
-// history.replaced before those changes.
-func (a archive) with(changes []change, replaced, limit uint64) archive {
-	bytes := int(min(limit, math.MaxInt/4)) // so that no sum of weights overflows
-	t := trimmer{least: max((bytes+maxArchived-1)/maxArchived, Overhead)}
-	step := make([]archived, 0, min(len(changes), archiveAtOnce))
-	addStep := func() {
-		a.runs = t.trim(mergeRuns(a.runs, runsOf(step)), bytes)
-		a.losses, step = a.losses.plus(t.losses, maxLossBytes), step[:0]
+// trim drops the changes that do not fit, and records their loss. It reuses the array of a.runs.
+func (a *archive) trim(s scale) {
+	t := trimmer{scale: s, passesOn: a.hasGroups()}
+	t.folders = slices.AppendSeq(make([]folder, 0, len(a.runs)), a.folders(s))
+	var weights [groupCount]int
+	for _, f := range t.folders {
+		weights[f.group] += f.weight
 	}
-	for len(changes) > 0 {
-		revision, siblings := changes[0].item.ModRevision, 1
-		for siblings < len(changes) && changes[siblings].item.ModRevision == revision {
-			siblings++
-		}
-		for _, c := range changes[:siblings] {
-			if len(step) == archiveAtOnce {
-				addStep()
+	quietRoom := s.bytes - min(weights[groupBusy], s.bytes/reserve)
+	used := t.fit(groupIntact, quietRoom-min(weights[groupDamaged], quietRoom/reserve))
+	used += t.fit(groupDamaged, quietRoom-used)
+	t.fit(groupBusy, s.bytes-used)
+
+	a.changes, a.bytes, a.quietBytes = a.changes-t.lostChanges, a.bytes-t.lostBytes, uint64(used)
+	if a.hasGroups() {
+		a.tallies = a.tallies.plus(t.folders, s)
+	}
+	a.dropLost(t.folders)
+}
+
+// dropLost drops the lost changes of all folders, and records their loss. It reuses the array of a.runs.
+func (a *archive) dropLost(folders []folder) {
+	kept := a.runs[:0] // it never gets more runs than were read
+	var losses tombstones
+	for _, f := range folders {
+		left := int(f.lost)
+		for _, r := range f.runs {
+			lost := min(left, len(r.changes))
+			left -= lost
+			if lost > 0 && left == 0 { // without a copy, the name would keep a whole key in memory
+				losses = append(losses, tombstone{key: strings.Clone(r.folder), deleted: r.changes[lost-1].revision})
 			}
-			// The previous version is not read, because it is seldom in the processor's cache.
-			next := archived{Change{Item: c.item}, revision, uint32(c.replaced - replaced), uint32(siblings)}
-			if next.size > 0 {
-				next.Prev = c.item.older
+			if lost < len(r.changes) {
+				kept = append(kept, r.last(len(r.changes)-lost))
 			}
-			step, replaced = append(step, next), c.replaced
-		}
-		changes = changes[siblings:]
-	}
-	addStep()
-	return a.counted()
-}
-
-// runsOf returns a run for each folder of some changes, in the order of the folders.
-func runsOf(changes []archived) []run {
-	// The changes of a large deletion or of a single busy folder are only a few stretches, which leaves little to sort.
-	type stretch struct {
-		folder     string
-		begin, end int32
-	}
-	stretches := make([]stretch, 0, len(changes))
-	for i := range int32(len(changes)) {
-		key := changes[i].Item.Key
-		if n := len(stretches); n > 0 && isIn(stretches[n-1].folder, key) {
-			stretches[n-1].end++
-		} else {
-			stretches = append(stretches, stretch{folderOf(key), i, i + 1})
 		}
 	}
-	slices.SortFunc(stretches, func(a, b stretch) int {
-		return cmp.Or(strings.Compare(a.folder, b.folder), int(a.begin-b.begin))
-	})
-	runs := make([]run, 0, len(stretches))
-	for i, s := range stretches {
-		if i == 0 || s.folder != stretches[i-1].folder {
-			runs = append(runs, run{})
-		}
-		r := &runs[len(runs)-1]
-		r.changes = append(r.changes, changes[s.begin:s.end]...)
-		// The name shares the memory of a key, so it is taken from the change that stays longest.
-		r.folder = changes[s.end-1].Item.Key[:len(s.folder)]
-	}
-	return runs
+	clear(a.runs[len(kept):])
+	a.runs, a.losses = kept, a.losses.plus(losses, maxLossBytes)
 }
 
-// isIn reports whether a key is in a folder. It is faster than folderOf.
-func isIn(folder, key string) bool {
-	name, ok := strings.CutPrefix(folderPart(key), folder)
-	return ok && !strings.Contains(name, "/")
-}
-
-// mergeRuns returns a new slice with the runs of both, in which the added runs of a folder follow the old ones.
-func mergeRuns(old, added []run) []run {
-	all := make([]run, 0, len(old)+len(added))
-	for _, r := range added {
-		n := 0
-		for n < len(old) && old[n].folder <= r.folder {
-			n++
-		}
-		all, old = append(append(all, old[:n]...), r), old[n:]
-	}
-	return append(all, old...)
-}
-
-// trimmer keeps runs within a limit.
+// trimmer chooses the changes that folders lose, for one group after the other.
 type trimmer struct {
-	// least is the smallest weight of a change, so that the limit also bounds their number.
-	least int
-	runs  []run
-	// sums has the weight of all runs before each position.
+	scale
+	// passesOn: what a branch cannot use of its share goes to the next branch. It is false below cluster version 7.
+	passesOn bool
+	folders  []folder
+	group    group
+	// sums has the weight of all folders of the group before each position.
 	sums []int
-	// kept shares the array of runs. It never gets more runs than were read.
-	kept   []run
-	losses tombstones
+	// lostChanges and lostBytes are the number and the size of all chosen changes.
+	lostChanges int
+	lostBytes   uint64
 }
 
-// weight returns what a change counts towards the limit, in bytes.
-func (t *trimmer) weight(c *archived) int { return max(int(c.size), t.least) }
-
-// trim returns the runs that stay, in the same array, and sets t.losses.
-func (t *trimmer) trim(runs []run, limit int) []run {
-	t.runs, t.kept, t.losses = runs, runs[:0], t.losses[:0]
-	t.sums = append(slices.Grow(t.sums[:0], len(runs)+1), 0)
+// fit makes the folders of a group fit in limit, and returns the weight that they keep.
+func (t *trimmer) fit(g group, limit int) int {
+	t.group, t.sums = g, append(slices.Grow(t.sums[:0], len(t.folders)+1), 0)
 	sum := 0
-	for _, r := range runs {
-		for i := range r.changes {
-			sum += t.weight(&r.changes[i])
+	for _, f := range t.folders {
+		if f.group == g {
+			sum += f.weight
 		}
 		t.sums = append(t.sums, sum)
 	}
-	t.share(0, len(runs), 0, limit)
-	clear(runs[len(t.kept):])
-	return t.kept
+	return t.share(0, len(t.folders), 0, limit)
 }
 
-// share keeps what fits in limit of the runs from begin up to end. Their folders agree in the first n bytes.
+// share is fit for the folders from begin up to end. Their names agree in the first n bytes.
 //
 // The names of the folders form a tree of prefixes. As with tombstones, the branches of each prefix share its bytes
 // equally, and a branch that needs less leaves the rest to the others. So a program that writes to many folders under
 // its own prefix takes no more from its neighbors than a program with one folder.
-func (t *trimmer) share(begin, end, n, limit int) {
-	excess := t.sums[end] - t.sums[begin] - limit
-	if excess <= 0 {
-		t.kept = append(t.kept, t.runs[begin:end]...)
-		return
+//
+// A share seldom fits a whole number of changes. If ten folders with one change each have room for 9.5 changes, the
+// first folder can use nothing of its 0.95. It passes that on, so that the other nine keep their changes.
+func (t *trimmer) share(begin, end, n, limit int) (kept int) {
+	weight := t.sums[end] - t.sums[begin]
+	if weight <= limit {
+		return weight
 	}
-	first, last := t.runs[begin].folder, t.runs[end-1].folder
-	if first == last || limit < t.least {
-		t.loseOldest(t.runs[begin:end], excess)
-		return
+	if end-begin == 1 || limit < Overhead {
+		return t.loseOldest(t.folders[begin:end], weight, limit)
 	}
-	n += len(commonPrefix(first[n:], last[n:]))
+	n += len(commonPrefix(t.folders[begin].name()[n:], t.folders[end-1].name()[n:]))
 	next := func(i int) string { // the byte after the prefix, or "" for the folder that is the prefix itself
-		rest := t.runs[i].folder[n:]
+		rest := t.folders[i].name()[n:]
 		return rest[:min(len(rest), 1)]
 	}
 	ends, branches := make([]int, 0, 16), make([]branch, 0, 16)
@@ -165,25 +105,32 @@ func (t *trimmer) share(begin, end, n, limit int) {
 		ends, branches = append(ends, j), append(branches, branch{size: t.sums[j] - t.sums[i]})
 		i = j
 	}
-	each := fairShare(branches, limit)
-	for _, end := range ends {
-		t.share(begin, end, n, each)
-		begin = end
+	each, unused := fairShare(branches, limit), 0
+	for i, end := range ends {
+		used := t.share(begin, end, n, each+unused)
+		if t.passesOn && branches[i].size > each { // fairShare has given away what a smaller branch leaves
+			unused += each - used
+		}
+		kept, begin = kept+used, end
 	}
+	return kept
 }
 
-// loseOldest keeps runs without their first changes, which weigh at least excess.
-func (t *trimmer) loseOldest(runs []run, excess int) {
-	for _, r := range runs {
-		lost := 0
-		for ; lost < len(r.changes) && excess > 0; lost++ {
-			excess -= t.weight(&r.changes[lost])
+// loseOldest lets folders lose their first changes, until their weight is at most limit. It returns that weight.
+func (t *trimmer) loseOldest(folders []folder, weight, limit int) int {
+	for i := range folders {
+		f := &folders[i]
+		if f.group != t.group {
+			continue
 		}
-		if lost > 0 { // the name would keep a whole key in memory
-			t.losses = t.losses.add(tombstone{key: strings.Clone(r.folder), deleted: r.changes[lost-1].revision})
-		}
-		if lost < len(r.changes) {
-			t.kept = append(t.kept, r.last(len(r.changes)-lost))
+		for c := range f.changes() {
+			if weight <= limit {
+				break
+			}
+			weight -= t.weight(c, f.group)
+			f.lost++
+			t.lostChanges, t.lostBytes = t.lostChanges+1, t.lostBytes+uint64(c.size)
 		}
 	}
+	return weight
 }

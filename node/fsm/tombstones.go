@@ -63,6 +63,17 @@ func (ts tombstones) within(r Range) tombstones {
 	return ts[:sort.Search(len(ts), func(i int) bool { return !r.below(ts[i].key) })]
 }
 
+// seek skips the tombstones before a key, and reports whether a tombstone covers that key.
+func (ts *tombstones) seek(key string) bool {
+	for len(*ts) > 0 && !(*ts)[0].covers(key) {
+		if (*ts)[0].key > key {
+			return false
+		}
+		*ts = (*ts)[1:]
+	}
+	return len(*ts) > 0
+}
+
 // from returns the tombstones whose last deletion is at or after a revision.
 func (ts tombstones) from(revision uint64) tombstones {
 	return slices.DeleteFunc(slices.Clone(ts), func(t tombstone) bool { return t.deleted < revision })

@@ -17,6 +17,8 @@ import kvv1 "kv/proto/kv/v1"
 //	6        see NeededVersion                records the kind of each version's lease (stamp.go), lets a revert
 //	                                          keep the expiry (revert.go), keeps an archive (archive.go) and the age
 //	                                          of revisions (ticks.go), and writes snapshots of format 9
+//	7        see NeededVersion                gives quiet folders the first claim on the archive (quiet.go), and
+//	                                          writes snapshots of format 10
 
 // NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
 // there may be members that would stop at the command. The command that raises the version is an
@@ -70,6 +72,8 @@ func (s *summary) snapshotFormat() (format, version uint32) {
 		return 7, s.version
 	case kvv1.Version5:
 		return 8, s.version
+	case kvv1.Version6:
+		return 9, s.version
 	}
 	return SnapshotFormat, s.version
 }

@@ -18,8 +18,9 @@ const (
 	format6 = 6 // cluster version 3
 	format7 = 7 // cluster version 4
 	format8 = 8 // cluster version 5
-	// DataFormat is the newest format, that of cluster version 6.
-	DataFormat = 9
+	format9 = 9 // cluster version 6
+	// DataFormat is the newest format, that of cluster version 7.
+	DataFormat = 10
 )
 
 func formatText(format uint32) string { return fmt.Sprintf("kv data format %d\n", format) }
@@ -62,8 +63,10 @@ func (d *Dir) UseNewestFormat() error { return d.raiseFormat(DataFormat) }
 // UseFormatOf gives the directory the format of a cluster version, so that releases without that version refuse it.
 func (d *Dir) UseFormatOf(clusterVersion uint32) error {
 	switch {
-	case clusterVersion >= kvv1.Version6:
+	case clusterVersion >= kvv1.Version7:
 		return d.raiseFormat(DataFormat)
+	case clusterVersion == kvv1.Version6:
+		return d.raiseFormat(format9)
 	case clusterVersion == kvv1.Version5:
 		return d.raiseFormat(format8)
 	case clusterVersion == kvv1.Version4:

@@ -29,7 +29,7 @@ type upgrade struct {
 }
 
 // keepsWayBack is the flag with which a cluster stays at the version of the release.
-const keepsWayBack = "-max-cluster-version 5"
+const keepsWayBack = "-max-cluster-version 6"
 
 // A cluster of the release is upgraded member by member, as the manual says. Clients of both versions write all the
 // time. One run has a delay between the members, at which leaders pipeline their appends.
@@ -56,15 +56,15 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(n3, release, "")
 			u.ask(release, "transfer n3") // an old leader with new followers
 			u.awaitWrites()
-			u.expectPlans(false)
+			u.expectPlans()
 			u.restart(n3, current, "")
 
 			u.expectAdmission()
 			u.restart(n1, current, "")
-			u.expectPlans(false) // n4 runs the release
+			u.awaitVersion(6) // n4 runs the release
 			u.restart(u.members[3], current, "")
-			u.awaitVersion(6)
-			u.expectPlans(true)
+			u.awaitVersion(7)
+			u.expectPlans()
 			u.expectRefusal(n2)
 			u.expectKeys(stopOldWriter())
 			u.expectNoLoss()
@@ -238,8 +238,8 @@ func (u *upgrade) awaitVersion(version uint32) {
 	})
 }
 
-// expectPlans imports 300 keys, and takes that back. Only cluster version 6 does so in one transaction, and has `undo`.
-func (u *upgrade) expectPlans(isVersion6 bool) {
+// expectPlans imports 300 keys in one transaction, and takes that back.
+func (u *upgrade) expectPlans() {
 	u.t.Helper()
 	var file []byte
 	for i := range 300 {
@@ -253,13 +253,10 @@ func (u *upgrade) expectPlans(isVersion6 bool) {
 		Atomic   bool
 		Revision uint64
 	}
-	if !u.decode(u.current, "import plan.yaml plan/", &imported) || imported.Atomic != isVersion6 {
+	if !u.decode(u.current, "import plan.yaml plan/", &imported) || !imported.Atomic {
 		u.t.Errorf("the import answers %+v", imported)
 	}
-	undo := u.run(u.current, fmt.Sprint("undo ", imported.Revision))
-	if (undo.code == 0) != isVersion6 || (!isVersion6 && !strings.Contains(undo.err, "cluster version 6")) {
-		u.t.Errorf("undo: %+v", undo)
-	}
+	u.ask(u.current, fmt.Sprint("undo ", imported.Revision))
 	u.ask(u.current, "revert plan/ "+before+" -prefix")
 	if left := u.ask(u.release, "list plan/ -count"); left != "1" {
 		u.t.Errorf("after the revert, the prefix has %s keys", left)

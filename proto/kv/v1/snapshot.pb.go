@@ -26,9 +26,9 @@ const (
 // SnapshotRecord is one record of a snapshot. They are in this order: the state; members by name;
 // users by name; removed users, the oldest removal first; tokens by hash;
 // leases by ID; sessions, the least recently used first; tombstones by key; ticks by revision; the losses of the
-// archive by folder; the keys as they were right before the oldest revision, in their order; the archived changes by
-// folder and revision, both descending; the versions that changes since the oldest revision have made, in the order of
-// the changes; the trailer.
+// archive by folder; its tallies by folder; the keys as they were right before the oldest revision, in their order; the
+// archived changes by folder and revision, both descending; the versions that changes since the oldest revision have
+// made, in the order of the changes; the trailer.
 type SnapshotRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Record:
@@ -46,6 +46,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Tick
 	//	*SnapshotRecord_Loss
 	//	*SnapshotRecord_Archived
+	//	*SnapshotRecord_Tally
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -205,6 +206,15 @@ func (x *SnapshotRecord) GetArchived() *SnapshotArchived {
 	return nil
 }
 
+func (x *SnapshotRecord) GetTally() *SnapshotTally {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Tally); ok {
+			return x.Tally
+		}
+	}
+	return nil
+}
+
 type isSnapshotRecord_Record interface {
 	isSnapshotRecord_Record()
 }
@@ -265,6 +275,10 @@ type SnapshotRecord_Archived struct {
 	Archived *SnapshotArchived `protobuf:"bytes,13,opt,name=archived,proto3,oneof"`
 }
 
+type SnapshotRecord_Tally struct {
+	Tally *SnapshotTally `protobuf:"bytes,14,opt,name=tally,proto3,oneof"`
+}
+
 func (*SnapshotRecord_State) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Member) isSnapshotRecord_Record() {}
@@ -290,6 +304,8 @@ func (*SnapshotRecord_Tick) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_Loss) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Archived) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Tally) isSnapshotRecord_Record() {}
 
 // SnapshotState is the part of the state that is not a list.
 type SnapshotState struct {
@@ -324,8 +340,10 @@ type SnapshotState struct {
 	ArchiveOldestRevision uint64 `protobuf:"varint,18,opt,name=archive_oldest_revision,json=archiveOldestRevision,proto3" json:"archive_oldest_revision,omitempty"`
 	ArchiveTimedRevision  uint64 `protobuf:"varint,19,opt,name=archive_timed_revision,json=archiveTimedRevision,proto3" json:"archive_timed_revision,omitempty"`
 	ArchiveTimedAt        int64  `protobuf:"fixed64,20,opt,name=archive_timed_at,json=archiveTimedAt,proto3" json:"archive_timed_at,omitempty"`
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// ArchiveCommand.bytes of the last compaction at cluster version 7 or later. From format 10.
+	ArchiveLimit  uint64 `protobuf:"varint,21,opt,name=archive_limit,json=archiveLimit,proto3" json:"archive_limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotState) Reset() {
@@ -498,6 +516,13 @@ func (x *SnapshotState) GetArchiveTimedAt() int64 {
 	return 0
 }
 
+func (x *SnapshotState) GetArchiveLimit() uint64 {
+	if x != nil {
+		return x.ArchiveLimit
+	}
+	return 0
+}
+
 // SnapshotTick is the first tick at which the store had a revision. From format 9.
 type SnapshotTick struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -634,6 +659,60 @@ func (x *SnapshotArchived) GetSiblings() uint32 {
 	return 0
 }
 
+// SnapshotTally counts the last revisions that a folder has lost from the archive. From format 10.
+type SnapshotTally struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Folder []byte                 `protobuf:"bytes,1,opt,name=folder,proto3" json:"folder,omitempty"`
+	// In ascending order.
+	Batches       []*SnapshotTally_Batch `protobuf:"bytes,2,rep,name=batches,proto3" json:"batches,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotTally) Reset() {
+	*x = SnapshotTally{}
+	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotTally) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotTally) ProtoMessage() {}
+
+func (x *SnapshotTally) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotTally.ProtoReflect.Descriptor instead.
+func (*SnapshotTally) Descriptor() ([]byte, []int) {
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *SnapshotTally) GetFolder() []byte {
+	if x != nil {
+		return x.Folder
+	}
+	return nil
+}
+
+func (x *SnapshotTally) GetBatches() []*SnapshotTally_Batch {
+	if x != nil {
+		return x.Batches
+	}
+	return nil
+}
+
 // SnapshotTombstone is what an automatic compaction has left of deleted keys. From format 7.
 type SnapshotTombstone struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -649,7 +728,7 @@ type SnapshotTombstone struct {
 
 func (x *SnapshotTombstone) Reset() {
 	*x = SnapshotTombstone{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -661,7 +740,7 @@ func (x *SnapshotTombstone) String() string {
 func (*SnapshotTombstone) ProtoMessage() {}
 
 func (x *SnapshotTombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -674,7 +753,7 @@ func (x *SnapshotTombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTombstone.ProtoReflect.Descriptor instead.
 func (*SnapshotTombstone) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SnapshotTombstone) GetKey() []byte {
@@ -726,7 +805,7 @@ type SnapshotLease struct {
 
 func (x *SnapshotLease) Reset() {
 	*x = SnapshotLease{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -738,7 +817,7 @@ func (x *SnapshotLease) String() string {
 func (*SnapshotLease) ProtoMessage() {}
 
 func (x *SnapshotLease) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -751,7 +830,7 @@ func (x *SnapshotLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotLease.ProtoReflect.Descriptor instead.
 func (*SnapshotLease) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SnapshotLease) GetLease() uint64 {
@@ -826,7 +905,7 @@ type SnapshotSession struct {
 
 func (x *SnapshotSession) Reset() {
 	*x = SnapshotSession{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +917,7 @@ func (x *SnapshotSession) String() string {
 func (*SnapshotSession) ProtoMessage() {}
 
 func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +930,7 @@ func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSession.ProtoReflect.Descriptor instead.
 func (*SnapshotSession) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SnapshotSession) GetSession() uint64 {
@@ -916,7 +995,7 @@ type SessionResult struct {
 
 func (x *SessionResult) Reset() {
 	*x = SessionResult{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[7]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1007,7 @@ func (x *SessionResult) String() string {
 func (*SessionResult) ProtoMessage() {}
 
 func (x *SessionResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[7]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1020,7 @@ func (x *SessionResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResult.ProtoReflect.Descriptor instead.
 func (*SessionResult) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SessionResult) GetSequence() uint64 {
@@ -1099,7 +1178,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[8]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1190,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[8]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1203,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -1134,11 +1213,64 @@ func (x *SnapshotTrailer) GetRecords() uint64 {
 	return 0
 }
 
+// Batch is a number of revisions, and the first of them.
+type SnapshotTally_Batch struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	FirstRevision uint64                 `protobuf:"varint,1,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
+	Revisions     uint32                 `protobuf:"varint,2,opt,name=revisions,proto3" json:"revisions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SnapshotTally_Batch) Reset() {
+	*x = SnapshotTally_Batch{}
+	mi := &file_kv_v1_snapshot_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotTally_Batch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotTally_Batch) ProtoMessage() {}
+
+func (x *SnapshotTally_Batch) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_snapshot_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotTally_Batch.ProtoReflect.Descriptor instead.
+func (*SnapshotTally_Batch) Descriptor() ([]byte, []int) {
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4, 0}
+}
+
+func (x *SnapshotTally_Batch) GetFirstRevision() uint64 {
+	if x != nil {
+		return x.FirstRevision
+	}
+	return 0
+}
+
+func (x *SnapshotTally_Batch) GetRevisions() uint32 {
+	if x != nil {
+		return x.Revisions
+	}
+	return 0
+}
+
 var File_kv_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xf5\x04\n" +
+	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xa3\x05\n" +
 	"\x0eSnapshotRecord\x12,\n" +
 	"\x05state\x18\x01 \x01(\v2\x14.kv.v1.SnapshotStateH\x00R\x05state\x12'\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberH\x00R\x06member\x12%\n" +
@@ -1153,8 +1285,9 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	" \x01(\v2\v.kv.v1.UserH\x00R\vremovedUser\x12)\n" +
 	"\x04tick\x18\v \x01(\v2\x13.kv.v1.SnapshotTickH\x00R\x04tick\x12.\n" +
 	"\x04loss\x18\f \x01(\v2\x18.kv.v1.SnapshotTombstoneH\x00R\x04loss\x125\n" +
-	"\barchived\x18\r \x01(\v2\x17.kv.v1.SnapshotArchivedH\x00R\barchivedB\b\n" +
-	"\x06record\"\x94\x06\n" +
+	"\barchived\x18\r \x01(\v2\x17.kv.v1.SnapshotArchivedH\x00R\barchived\x12,\n" +
+	"\x05tally\x18\x0e \x01(\v2\x14.kv.v1.SnapshotTallyH\x00R\x05tallyB\b\n" +
+	"\x06record\"\xb9\x06\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -1180,7 +1313,8 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\btimed_at\x18\x11 \x01(\x10R\atimedAt\x126\n" +
 	"\x17archive_oldest_revision\x18\x12 \x01(\x04R\x15archiveOldestRevision\x124\n" +
 	"\x16archive_timed_revision\x18\x13 \x01(\x04R\x14archiveTimedRevision\x12(\n" +
-	"\x10archive_timed_at\x18\x14 \x01(\x10R\x0earchiveTimedAt\"U\n" +
+	"\x10archive_timed_at\x18\x14 \x01(\x10R\x0earchiveTimedAt\x12#\n" +
+	"\rarchive_limit\x18\x15 \x01(\x04R\farchiveLimit\"U\n" +
 	"\fSnapshotTick\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x10R\x04time\x12\x15\n" +
@@ -1189,7 +1323,13 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12#\n" +
 	"\x04prev\x18\x02 \x01(\v2\x0f.kv.v1.KeyValueR\x04prev\x12+\n" +
 	"\bdeletion\x18\x03 \x01(\v2\x0f.kv.v1.KeyValueR\bdeletion\x12\x1a\n" +
-	"\bsiblings\x18\x04 \x01(\rR\bsiblings\"\x89\x01\n" +
+	"\bsiblings\x18\x04 \x01(\rR\bsiblings\"\xab\x01\n" +
+	"\rSnapshotTally\x12\x16\n" +
+	"\x06folder\x18\x01 \x01(\fR\x06folder\x124\n" +
+	"\abatches\x18\x02 \x03(\v2\x1a.kv.v1.SnapshotTally.BatchR\abatches\x1aL\n" +
+	"\x05Batch\x12%\n" +
+	"\x0efirst_revision\x18\x01 \x01(\x04R\rfirstRevision\x12\x1c\n" +
+	"\trevisions\x18\x02 \x01(\rR\trevisions\"\x89\x01\n" +
 	"\x11SnapshotTombstone\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12'\n" +
@@ -1242,60 +1382,64 @@ func file_kv_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_kv_v1_snapshot_proto_rawDescData
 }
 
-var file_kv_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_kv_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_kv_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotRecord)(nil),      // 0: kv.v1.SnapshotRecord
 	(*SnapshotState)(nil),       // 1: kv.v1.SnapshotState
 	(*SnapshotTick)(nil),        // 2: kv.v1.SnapshotTick
 	(*SnapshotArchived)(nil),    // 3: kv.v1.SnapshotArchived
-	(*SnapshotTombstone)(nil),   // 4: kv.v1.SnapshotTombstone
-	(*SnapshotLease)(nil),       // 5: kv.v1.SnapshotLease
-	(*SnapshotSession)(nil),     // 6: kv.v1.SnapshotSession
-	(*SessionResult)(nil),       // 7: kv.v1.SessionResult
-	(*SnapshotTrailer)(nil),     // 8: kv.v1.SnapshotTrailer
-	(*Member)(nil),              // 9: kv.v1.Member
-	(*KeyValue)(nil),            // 10: kv.v1.KeyValue
-	(*User)(nil),                // 11: kv.v1.User
-	(*Token)(nil),               // 12: kv.v1.Token
-	(*HistoryLimits)(nil),       // 13: kv.v1.HistoryLimits
-	(*PutResponse)(nil),         // 14: kv.v1.PutResponse
-	(*DeleteResponse)(nil),      // 15: kv.v1.DeleteResponse
-	(*TxnResponse)(nil),         // 16: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 17: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 18: kv.v1.CompactResponse
-	(*GrantLeaseResponse)(nil),  // 19: kv.v1.GrantLeaseResponse
-	(*RevokeLeaseResponse)(nil), // 20: kv.v1.RevokeLeaseResponse
+	(*SnapshotTally)(nil),       // 4: kv.v1.SnapshotTally
+	(*SnapshotTombstone)(nil),   // 5: kv.v1.SnapshotTombstone
+	(*SnapshotLease)(nil),       // 6: kv.v1.SnapshotLease
+	(*SnapshotSession)(nil),     // 7: kv.v1.SnapshotSession
+	(*SessionResult)(nil),       // 8: kv.v1.SessionResult
+	(*SnapshotTrailer)(nil),     // 9: kv.v1.SnapshotTrailer
+	(*SnapshotTally_Batch)(nil), // 10: kv.v1.SnapshotTally.Batch
+	(*Member)(nil),              // 11: kv.v1.Member
+	(*KeyValue)(nil),            // 12: kv.v1.KeyValue
+	(*User)(nil),                // 13: kv.v1.User
+	(*Token)(nil),               // 14: kv.v1.Token
+	(*HistoryLimits)(nil),       // 15: kv.v1.HistoryLimits
+	(*PutResponse)(nil),         // 16: kv.v1.PutResponse
+	(*DeleteResponse)(nil),      // 17: kv.v1.DeleteResponse
+	(*TxnResponse)(nil),         // 18: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 19: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 20: kv.v1.CompactResponse
+	(*GrantLeaseResponse)(nil),  // 21: kv.v1.GrantLeaseResponse
+	(*RevokeLeaseResponse)(nil), // 22: kv.v1.RevokeLeaseResponse
 }
 var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.SnapshotRecord.state:type_name -> kv.v1.SnapshotState
-	9,  // 1: kv.v1.SnapshotRecord.member:type_name -> kv.v1.Member
-	10, // 2: kv.v1.SnapshotRecord.item:type_name -> kv.v1.KeyValue
-	5,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
-	6,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
-	8,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
-	11, // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
-	12, // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
-	4,  // 8: kv.v1.SnapshotRecord.tombstone:type_name -> kv.v1.SnapshotTombstone
-	11, // 9: kv.v1.SnapshotRecord.removed_user:type_name -> kv.v1.User
+	11, // 1: kv.v1.SnapshotRecord.member:type_name -> kv.v1.Member
+	12, // 2: kv.v1.SnapshotRecord.item:type_name -> kv.v1.KeyValue
+	6,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
+	7,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
+	9,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
+	13, // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
+	14, // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
+	5,  // 8: kv.v1.SnapshotRecord.tombstone:type_name -> kv.v1.SnapshotTombstone
+	13, // 9: kv.v1.SnapshotRecord.removed_user:type_name -> kv.v1.User
 	2,  // 10: kv.v1.SnapshotRecord.tick:type_name -> kv.v1.SnapshotTick
-	4,  // 11: kv.v1.SnapshotRecord.loss:type_name -> kv.v1.SnapshotTombstone
+	5,  // 11: kv.v1.SnapshotRecord.loss:type_name -> kv.v1.SnapshotTombstone
 	3,  // 12: kv.v1.SnapshotRecord.archived:type_name -> kv.v1.SnapshotArchived
-	13, // 13: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
-	10, // 14: kv.v1.SnapshotArchived.prev:type_name -> kv.v1.KeyValue
-	10, // 15: kv.v1.SnapshotArchived.deletion:type_name -> kv.v1.KeyValue
-	7,  // 16: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
-	14, // 17: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
-	15, // 18: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
-	16, // 19: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
-	17, // 20: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
-	18, // 21: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
-	19, // 22: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
-	20, // 23: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
-	24, // [24:24] is the sub-list for method output_type
-	24, // [24:24] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	4,  // 13: kv.v1.SnapshotRecord.tally:type_name -> kv.v1.SnapshotTally
+	15, // 14: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
+	12, // 15: kv.v1.SnapshotArchived.prev:type_name -> kv.v1.KeyValue
+	12, // 16: kv.v1.SnapshotArchived.deletion:type_name -> kv.v1.KeyValue
+	10, // 17: kv.v1.SnapshotTally.batches:type_name -> kv.v1.SnapshotTally.Batch
+	8,  // 18: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
+	16, // 19: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
+	17, // 20: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
+	18, // 21: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
+	19, // 22: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
+	20, // 23: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
+	21, // 24: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
+	22, // 25: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
+	26, // [26:26] is the sub-list for method output_type
+	26, // [26:26] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_snapshot_proto_init() }
@@ -1319,8 +1463,9 @@ func file_kv_v1_snapshot_proto_init() {
 		(*SnapshotRecord_Tick)(nil),
 		(*SnapshotRecord_Loss)(nil),
 		(*SnapshotRecord_Archived)(nil),
+		(*SnapshotRecord_Tally)(nil),
 	}
-	file_kv_v1_snapshot_proto_msgTypes[7].OneofWrappers = []any{
+	file_kv_v1_snapshot_proto_msgTypes[8].OneofWrappers = []any{
 		(*SessionResult_Put)(nil),
 		(*SessionResult_Delete)(nil),
 		(*SessionResult_Txn)(nil),
@@ -1335,7 +1480,7 @@ func file_kv_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_snapshot_proto_rawDesc), len(file_kv_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -97,7 +97,11 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	}
 	_, history := m.Limits()
 	resp.MaxHistoryChanges = uint64(history.Changes)
-	resp.MaxHistoryBytes, _ = history.SplitBytes(resp.GetClusterVersion())
+	historyBytes, archiveBytes := history.SplitBytes(resp.GetClusterVersion())
+	resp.MaxHistoryBytes = historyBytes
+	if resp.GetClusterVersion() >= kvv1.Version7 {
+		resp.QuietBytes, resp.MaxQuietBytes = state.QuietBytes, fsm.QuietRoom(archiveBytes)
+	}
 	resp.Leases, resp.Sessions = uint64(state.Leases), uint64(state.Sessions)
 	resp.Resources = s.cfg.Resources(state)
 	resp.LastBackupMs = s.cfg.LastBackup()

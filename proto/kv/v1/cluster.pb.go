@@ -303,8 +303,12 @@ type StatusResponse struct {
 	// Unix time since which all keys can be read. A quiet folder may reach further back. 0 if no time is recorded, and
 	// before kv 0.12.0.
 	HistorySinceMs int64 `protobuf:"varint,48,opt,name=history_since_ms,json=historySinceMs,proto3" json:"history_since_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// What the changes of quiet folders count for in the archive, and the size up to which they lose none. They may exceed
+	// that size by the room that busy folders leave free. Both are 0 below cluster version 7.
+	QuietBytes    uint64 `protobuf:"varint,60,opt,name=quiet_bytes,json=quietBytes,proto3" json:"quiet_bytes,omitempty"`
+	MaxQuietBytes uint64 `protobuf:"varint,61,opt,name=max_quiet_bytes,json=maxQuietBytes,proto3" json:"max_quiet_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -606,6 +610,20 @@ func (x *StatusResponse) GetWantedBySilenceMs() uint64 {
 func (x *StatusResponse) GetHistorySinceMs() int64 {
 	if x != nil {
 		return x.HistorySinceMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetQuietBytes() uint64 {
+	if x != nil {
+		return x.QuietBytes
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetMaxQuietBytes() uint64 {
+	if x != nil {
+		return x.MaxQuietBytes
 	}
 	return 0
 }
@@ -3294,7 +3312,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
 	"checkPeers\x12\x1f\n" +
 	"\vcheck_links\x18\x04 \x03(\tR\n" +
-	"checkLinks\"\xec\v\n" +
+	"checkLinks\"\xb5\f\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -3339,7 +3357,10 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x11max_history_bytes\x18- \x01(\x04R\x0fmaxHistoryBytes\x12(\n" +
 	"\x10wanted_by_member\x18. \x01(\tR\x0ewantedByMember\x12/\n" +
 	"\x14wanted_by_silence_ms\x18/ \x01(\x04R\x11wantedBySilenceMs\x12(\n" +
-	"\x10history_since_ms\x180 \x01(\x03R\x0ehistorySinceMs\"x\n" +
+	"\x10history_since_ms\x180 \x01(\x03R\x0ehistorySinceMs\x12\x1f\n" +
+	"\vquiet_bytes\x18< \x01(\x04R\n" +
+	"quietBytes\x12&\n" +
+	"\x0fmax_quiet_bytes\x18= \x01(\x04R\rmaxQuietBytes\"x\n" +
 	"\fOtherCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"time"
 
 	"kv/client"
@@ -105,13 +106,14 @@ type summary struct {
 	Watches     uint64          `json:"watches" csv:"26" head:"-"`
 	requests    `head:"-"`
 	Since       time.Time `json:"history_since" csv:"last" head:"-" print:"null"`
+	quietPart   `head:"-"`
 	*raftState  `head:"-" csv:"-"`
 }
 
 func summaryOf(s client.Status) summary {
 	d := detailsOf(s)
 	return summary{
-		position: d.position, requests: d.requests, raftState: d.raftState,
+		position: d.position, requests: d.requests, quietPart: d.quietPart, raftState: d.raftState,
 		Cluster: d.Cluster, ClusterID: d.ClusterID, Address: d.Address, RaftAddress: d.RaftAddress, Version: d.Version,
 		Uptime: d.Uptime, LastContact: contactOf(s), Stalled: d.Stalled,
 		Oldest: d.Oldest, Changes: d.Changes, History: d.History, Since: d.Since, Quota: d.Quota,
@@ -128,12 +130,14 @@ type details struct {
 
 // particulars are the details that are not about Raft.
 type particulars struct {
-	Quota          print.Size      `json:"quota_bytes" csv:"23"`
-	Oldest         uint64          `json:"oldest_revision" csv:"20" head:"oldest revision"`
-	Changes        uint64          `json:"history_changes" csv:"21" head:"history changes"`
-	History        print.Size      `json:"history_bytes" csv:"22" head:"history size"`
-	Since          time.Time       `json:"history_since" csv:"last" head:"-" print:"null"`
-	SinceText      string          `json:"-" head:"history since"` // as -rev reads it
+	Quota          print.Size `json:"quota_bytes" csv:"23"`
+	Oldest         uint64     `json:"oldest_revision" csv:"20" head:"oldest revision"`
+	Changes        uint64     `json:"history_changes" csv:"21" head:"history changes"`
+	History        print.Size `json:"history_bytes" csv:"22" head:"history size"`
+	Since          time.Time  `json:"history_since" csv:"last" head:"-" print:"null"`
+	SinceText      string     `json:"-" head:"history since"` // as -rev reads it
+	quietPart      `head:"-"`
+	QuietText      string          `json:"-" head:"quiet folders"`
 	Leases         uint64          `json:"leases" csv:"24"`
 	Sessions       uint64          `json:"sessions" csv:"25" head:"client sessions"`
 	Watches        uint64          `json:"watches" csv:"26"`
@@ -153,8 +157,23 @@ type particulars struct {
 	requests       `head:"-"`
 }
 
+// quietPart is the room that quiet folders take in the archive, and the room up to which they lose no change.
+type quietPart struct {
+	Quiet    print.Size `json:"quiet_bytes" csv:"last"`
+	MaxQuiet print.Size `json:"max_quiet_bytes" csv:"last"`
+}
+
+// text returns "" if the cluster promises no room.
+func (q quietPart) text() string {
+	if q.MaxQuiet == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s of %s (%.0f%%)", q.Quiet, q.MaxQuiet, 100*float64(q.Quiet)/float64(q.MaxQuiet))
+}
+
 func detailsOf(s client.Status) details {
 	contact := print.Duration(s.Freshness.LastContact)
+	quiet := quietPart{print.Size(s.QuietBytes), print.Size(s.MaxQuietBytes)}
 	var since string
 	if !s.HistorySince.IsZero() {
 		since = moment.Format(s.HistorySince)
@@ -162,7 +181,7 @@ func detailsOf(s client.Status) details {
 	return details{position: positionOf(s), raftState: raftStateOf(s.Raft), particulars: particulars{
 		requests: requestsOf(s.Requests),
 		Quota:    print.Size(s.QuotaBytes), Oldest: s.OldestRevision, Changes: s.HistoryChanges, History: print.Size(s.HistoryBytes),
-		Since: s.HistorySince, SinceText: since,
+		Since: s.HistorySince, SinceText: since, quietPart: quiet, QuietText: quiet.text(),
 		Leases: s.Leases, Sessions: s.Sessions, Watches: s.Watches, Reads: s.Requests.Reads(), Writes: s.Requests.Writes(),
 		Stalled: print.Duration(s.Stalled), Contact: contact, LastContact: cmp.Or(contactOf(s), known(contact)),
 		Address: s.Self.KVAddress, RaftAddress: s.Self.RaftAddress, Cluster: s.ClusterName, ClusterID: s.ClusterID,

@@ -49,6 +49,7 @@ func flagsOf(help string) (flags []string) {
 var values = map[string]string{
 	"TIME": "1s", "KINDS": "put", "MIX": "put", "FIELD": "key", "LIST": "kill", "[HOST]:PORT": ":1", "BANDWIDTH": "2Mbit/s",
 	"-delay": "1ms", "-encoding": "macintosh", "-max-cluster-version": "2", "FORMAT": "json",
+	"-expiring": "skip",
 }
 
 // Each command and flag in the help of the release is accepted. It need not be in the help any more: a line that

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/errgroup"
 
 	"kv/internal/quorum"
 	"kv/internal/wait"
@@ -33,8 +34,9 @@ import (
 //   - It is safe. A follower may start an election at any time, and the leader only asks one to do so.
 //   - It is enough. If n1 serves no member of a majority whose members can all connect to each other, one of those
 //     members still hears n1, because n1 would step down otherwise. That member makes the offer.
-//   - A healthy leader stays. A majority must fail to connect during the same three seconds, while the leader's
-//     heartbeats arrive. A single blocked follower, a short outage and a slow link do not cause that.
+//   - A healthy leader stays. A majority must be unserved during the same three seconds, while the leader's heartbeats
+//     arrive. A single blocked follower does not cause that, nor does an outage of two seconds or a slow link.
+//   - The successor can lead. Its supporters answer it reliably, and their disks are fast enough for an election.
 //   - Leadership does not circle. n2 serves the majority that has agreed, and each other majority has a member in it.
 //   - An idle cluster sends nothing for this. Only a call without an answer, or a refused pre-vote, leads to step 1.
 //
@@ -51,44 +53,18 @@ type blockedLeader struct {
 // trips, and kv bears round trips of 600 ms with the default election timeout.
 func connectPatience(cfg *Config) time.Duration { return 3 * cfg.ElectionTimeout }
 
-// leaderDoubt notices that calls to the leader get no answer. It is safe for concurrent use.
-type leaderDoubt struct {
-	after   time.Duration
-	pending atomic.Bool // the leader has not answered since raise was called
-	timer   *time.Timer
-}
+// slowestAnswer returns how long an answer may take on an open connection.
+func slowestAnswer(cfg *Config) time.Duration { return cfg.ElectionTimeout * 7 / 10 }
 
-func newLeaderDoubt(after time.Duration) *leaderDoubt {
-	return &leaderDoubt{after: after, timer: time.NewTimer(never)}
-}
-
-// raise ends await soon, unless dispel is called before.
-func (d *leaderDoubt) raise() {
-	if d.pending.CompareAndSwap(false, true) {
-		d.timer.Reset(d.after)
-	}
-}
-
-func (d *leaderDoubt) dispel() { d.pending.Store(false) }
-
-// await waits for a doubt that has lasted. It reports false if ctx ends first.
-func (d *leaderDoubt) await(ctx context.Context) bool {
+// run takes the steps 1 to 3 after each doubt that has lasted, until ctx ends.
+func (b *blockedLeader) run(ctx context.Context) {
 	for {
 		select {
-		case <-d.timer.C:
-			if d.pending.Swap(false) {
-				return true
-			}
+		case <-b.library.doubts.lasting:
+			b.check(ctx)
 		case <-ctx.Done():
-			return false
+			return
 		}
-	}
-}
-
-// run takes the steps 1 to 3 after each doubt, until ctx ends.
-func (b *blockedLeader) run(ctx context.Context) {
-	for b.library.doubt.await(ctx) {
-		b.check(ctx)
 	}
 }
 
@@ -99,33 +75,30 @@ func (b *blockedLeader) check(ctx context.Context) {
 	defer cancel()
 	defer context.AfterFunc(b.library.epoch.present(), cancel)() // before looking at the leader
 	term, leader := b.info.Term(), b.info.server(string(b.library.epoch.lastLeader()))
-	if leader.ID == "" || leader.ID == b.cfg.ID || b.cfg.Clock.Paused() || b.answersAsUsual(ctx, leader) {
+	if leader.ID == "" || leader.ID == b.cfg.ID || b.cfg.Clock.Paused() {
 		return
 	}
-	if !b.mayOffer(leader, term) {
-		b.tryLeader(ctx, leader)
-		return
+	forwards, reads := b.ping(ctx, leader)
+	if forwards && reads {
+		return // most doubts end here, because the leader has only been busy
 	}
 	defer b.offered.Store(0)
 	for {
-		supporters := b.findSupporters(ctx, leader, term)
-		if supporters == nil || !b.mayOffer(leader, term) {
+		supporters := b.poll(ctx, leader, term)
+		if b.canConnect(ctx, leader.ID) || ctx.Err() != nil {
+			return
+		}
+		if !forwards { // another member may serve the clients that are waiting here
+			b.library.epoch.breakCalls()
+		}
+		names := <-supporters
+		if names == nil || !b.mayOffer(leader, term) {
 			return
 		}
 		if b.offered.Swap(term) != term {
-			b.cfg.Observer.Observe(OfferedToLead{Leader: leader.Name(), Term: term, Supporters: supporters})
+			b.cfg.Observer.Observe(OfferedToLead{Leader: leader.Name(), Term: term, Supporters: names})
 		}
 	}
-}
-
-// tryLeader reports whether this member can connect to the leader. If it cannot, it ends the calls that are waiting for
-// the leader, because another member may serve their clients.
-func (b *blockedLeader) tryLeader(ctx context.Context, leader Server) bool {
-	connects := b.canConnect(ctx, leader.ID)
-	if !connects && ctx.Err() == nil {
-		b.library.epoch.breakCalls()
-	}
-	return connects
 }
 
 // mayOffer reports whether this member could take over. failover.go replaces a leader that is silent.
@@ -139,54 +112,50 @@ func (b *blockedLeader) hears(leader Server, term uint64) bool {
 	return follows && time.Since(b.info.lastHeard()) < b.cfg.HeartbeatTimeout
 }
 
+// canVote reports whether this member is a voter whose disk is fast enough for an election.
 func (b *blockedLeader) canVote() bool {
-	return b.info.server(b.cfg.ID).Voter && b.library.diskError() == nil
+	isTooSlow := max(b.cfg.Stores.SlowSync(), b.cfg.Stores.Stalled()) > 2*b.cfg.ElectionTimeout
+	return b.info.server(b.cfg.ID).Voter && b.library.diskError() == nil && !isTooSlow
 }
 
-// answersAsUsual reports whether the leader answers on the connections that carry the calls of clients. Most doubts end
-// here, because the leader has only been busy.
-func (b *blockedLeader) answersAsUsual(ctx context.Context, leader Server) bool {
-	ctx, cancel := b.cfg.Clock.WithTimeout(ctx, b.cfg.ElectionTimeout*7/10)
+// ping reports whether the leader answers on the connection for forwarded calls, and on that for reads. A firewall may
+// block a new connection, while an older one goes on.
+func (b *blockedLeader) ping(ctx context.Context, leader Server) (forwards, reads bool) {
+	ctx, cancel := b.cfg.Clock.WithTimeout(ctx, slowestAnswer(b.cfg))
 	defer cancel()
-	return b.library.transport.Ping(ctx, raft.ServerID(leader.ID), raft.ServerAddress(leader.Address)) == nil
+	var pings sync.WaitGroup
+	t, id, address := b.library.transport, raft.ServerID(leader.ID), raft.ServerAddress(leader.Address)
+	pings.Go(func() { forwards = t.PingConn(ctx, id, address) == nil })
+	pings.Go(func() { reads = t.Ping(ctx, id, address) == nil })
+	pings.Wait()
+	return forwards, reads
 }
 
-// findSupporters returns the names of the other voters that agree to replace the leader. It returns nil if they are no
-// majority together with this member, or if this member can connect to the leader.
-func (b *blockedLeader) findSupporters(ctx context.Context, leader Server, term uint64) (names []string) {
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-
+// poll begins to ask the other voters whether this member should replace the leader. The channel gets the names of
+// those that agree as soon as they are a majority together with this member, and otherwise nil.
+func (b *blockedLeader) poll(ctx context.Context, leader Server, term uint64) <-chan []string {
+	result := make(chan []string, 1)
+	if !b.mayOffer(leader, term) {
+		result <- nil
+		return result
+	}
 	others := b.info.otherVoters()
 	needed := quorum.Majority(len(others)+1) - 1
 	others = slices.DeleteFunc(others, func(s Server) bool { return s.ID == leader.ID })
-	answers := make(chan string, len(others)) // the name of a voter that agrees, and otherwise ""
-	for _, s := range others {
-		asking.Go(func() {
-			if b.askToAgree(ctx, s, leader, term) {
-				answers <- s.Name()
-			} else {
-				answers <- ""
-			}
-		})
-	}
-	if b.tryLeader(ctx, leader) {
-		return nil
-	}
-	for range others {
-		name := <-answers
-		if name == "" {
-			continue
+	ctx, cancel := context.WithCancel(ctx)
+	go func() { // it ends with ctx at the latest
+		supports := func(s Server) bool { return b.askToAgree(ctx, s, leader, term) && b.answersReliably(ctx, s) }
+		var names []string
+		for _, s := range acknowledged(ctx, cancel, b.library.tasks.spawn, others, needed, 0, supports) {
+			names = append(names, s.Name())
 		}
-		names = append(names, name)
-		if len(names) == needed {
-			slices.Sort(names)
-			return names
+		if len(names) < needed {
+			names = nil
 		}
-	}
-	return nil
+		slices.Sort(names)
+		result <- names
+	}()
+	return result
 }
 
 // askToAgree reports whether another voter agrees that this member replaces the leader.
@@ -195,6 +164,21 @@ func (b *blockedLeader) askToAgree(ctx context.Context, voter, leader Server, te
 	timeout := 2 * connectPatience(b.cfg) // for this member's connection to the voter, and for the voter's attempts
 	resp, err := b.library.transport.Poll(ctx, raft.ServerID(voter.ID), raft.ServerAddress(voter.Address), req, timeout)
 	return err == nil && resp.GetAgrees() && resp.GetTerm() <= term
+}
+
+// answersReliably reports whether a voter answers each of several calls in time. A single call would soon pass on a
+// link that loses half of its messages, and this member could not stay the leader over such a link.
+func (b *blockedLeader) answersReliably(ctx context.Context, voter Server) bool {
+	const count = 10
+	ctx, cancel := b.cfg.Clock.WithTimeout(ctx, slowestAnswer(b.cfg))
+	defer cancel()
+	var calls errgroup.Group
+	for range count {
+		calls.Go(func() error {
+			return b.library.transport.Ping(ctx, raft.ServerID(voter.ID), raft.ServerAddress(voter.Address))
+		})
+	}
+	return calls.Wait() == nil
 }
 
 // agrees answers askToAgree: it reports whether a candidate would serve this member, while the leader does not.

@@ -33,7 +33,7 @@ type handover struct {
 	lastTerm  uint64
 	lastEpoch context.Context // ends when another member leads
 
-	afterFailure attemptPause // of acceptOffer
+	failed failedOffer // only run uses it, too
 }
 
 // succession is the leader that has taken over from this member, and its term.
@@ -60,7 +60,7 @@ func (h *handover) run(ctx context.Context) {
 		}
 		s.silent, s.unreached = h.poll(ctx, term, s.quickVoters())
 		event := HandedOver{Cause: kvv1.Event_CAUSE_SLOW_DISK, Syncs: len(races), Limit: slowSync}
-		if id := s.successor(); id != "" && h.handOver(term, h.info.server(id), r.last, event) {
+		if id := s.successor(); id != "" && h.handOver(term, h.info.server(id), r.last, event) != notAsked {
 			races = nil // if this member still leads, it tries again after as many slow syncs
 		}
 	}
@@ -194,27 +194,38 @@ func (i *info) answersInTime(ctx context.Context, s Server) bool {
 	return true
 }
 
-// handOver asks a voter to start an election, and waits for the result. The voter has stored the log up to an index,
-// and event has the cause. handOver reports false if it has not asked, because the log has grown beyond that index, or
-// this member no longer leads.
-func (h *handover) handOver(term uint64, to Server, stored uint64, event HandedOver) bool {
+// handoverResult says how far a handover has come.
+type handoverResult int
+
+const (
+	// notAsked: the log has grown, or this member no longer leads.
+	notAsked handoverResult = iota
+	// undecided: the voter may have got the request, but has not won an election so far.
+	undecided
+	succeeded
+)
+
+// handOver asks a voter to start an election, unless the log has grown beyond an index, and waits for the result. event
+// has the cause.
+func (h *handover) handOver(term uint64, to Server, end uint64, event HandedOver) handoverResult {
 	// The successor has the whole log. A voter that got a further entry would refuse its vote.
 	defer h.library.replicator.Withhold(term)()
 	last, err := h.cfg.Stores.Log.LastIndex()
-	if err != nil || last != stored || h.info.Term() != term || !h.info.IsLeader() {
-		return false
+	if err != nil || last != end || h.info.Term() != term || !h.info.IsLeader() {
+		return notAsked
 	}
 	h.note(term)
 	event.Peer, event.Term = to.Name(), term
 	h.cfg.Observer.Observe(event)
 	if err := h.library.replicator.AskToCampaign(raft.ServerID(to.ID), raft.ServerAddress(to.Address)); err != nil {
 		h.cfg.Logger.Warn("cannot hand over leadership", "to", to.Name(), "error", err)
-		return true
+		return undecided
 	}
-	if h.awaitElection(term, to) {
-		h.library.follow(&succession{to, term + 1})
+	if !h.awaitElection(term, to) {
+		return undecided
 	}
-	return true
+	h.library.follow(&succession{to, term + 1})
+	return succeeded
 }
 
 // note records a handover.

@@ -211,10 +211,15 @@ func (i *info) role() kvv1.Role {
 // a deposed leader may never answer. When this member finds that it cannot connect to the leader, the cause is
 // ErrLostConnection. After a successful call, the caller must call LeaderAnswered.
 func (i *info) LeaderCall(ctx context.Context) (Server, context.Context, context.CancelFunc) {
+	return i.leaderCall(ctx, i.library.doubts.forwards)
+}
+
+// leaderCall is LeaderCall for any kind of call. After a success, the caller must dispel the doubt of that kind.
+func (i *info) leaderCall(ctx context.Context, d *doubt) (Server, context.Context, context.CancelFunc) {
 	calls := i.library.epoch.forCalls() // before looking at the leader
 	leader := i.Leader()
 	if leader.ID != "" {
-		i.library.doubt.raise()
+		d.raise()
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(calls, func() {
@@ -230,7 +235,7 @@ func (i *info) LeaderCall(ctx context.Context) (Server, context.Context, context
 
 // LeaderAnswered reports that a call to the leader has succeeded. Without that report, this member checks whether it
 // can still connect to its leader; see blockedleader.go.
-func (i *info) LeaderAnswered() { i.library.doubt.dispel() }
+func (i *info) LeaderAnswered() { i.library.doubts.forwards.dispel() }
 
 // translate turns an error of the library into one of kverr, with its outcome:
 // https://github.com/hashicorp/raft/issues/561.

@@ -42,7 +42,7 @@ type library struct {
 	successor   atomic.Pointer[succession] // see succeeded
 	polled      atomic.Uint64              // the last term whose leader has prepared a handover to this member
 	handingOver atomic.Bool                // this leader takes no new entries; see acceptOffer
-	doubt       *leaderDoubt               // see blockedleader.go
+	doubts      doubts                     // see doubt.go
 }
 
 // instance is one raft.Raft, with what this package keeps for it.
@@ -64,7 +64,7 @@ func newLibrary(cfg *Config, t *tasks) *library {
 	l.applier = newApplier(cfg, func(index uint64) bool { return cfg.Stores.Log.WaitDurable(index, t.ctx.Done()) }, l.stateChanged)
 	l.lineage = loadLineage(cfg.Stores, cfg.Transport.ClusterID, cfg.Logger)
 	l.applier.lineage, l.forks = l.lineage, &forkGuard{cfg: cfg, library: l}
-	l.doubt = newLeaderDoubt(cfg.ElectionTimeout / 10)
+	l.doubts = newDoubts(cfg.ElectionTimeout / 10)
 	l.epoch.next("")
 	return l
 }

@@ -293,7 +293,7 @@ func (o replicationObserver) VoteRequested(
 		}
 		if !a.Granted && r.Pre && leader != "" {
 			// The leader does not serve the candidate, and may not serve this member either.
-			o.library.doubt.raise()
+			o.library.doubts.forwards.raise()
 		}
 		o.cfg.Observer.Observe(e)
 		return e.refusal()

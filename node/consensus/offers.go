@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,90 +14,88 @@ import (
 // This file is the leader's part of blockedleader.go. The library's transfer would not do: it gives the successor one
 // election timeout to catch up, which is less than a sync or two round trips may take.
 
-// attemptPause spaces the attempts to accept an offer while they fail. Each attempt holds up the writes of the clients
-// that do reach this leader, and may cost an election.
-type attemptPause struct {
-	length time.Duration // of the last pause, 0 after a success
-	until  time.Time
+// failedOffer is the last offer that this member has accepted without seeing a successor. Each attempt holds up the
+// writes of the clients that do reach this leader, and may cost an election. So the attempts get further apart.
+type failedOffer struct {
+	by      string // the server ID
+	pause   time.Duration
+	retryAt time.Time
 }
 
-// begin begins a pause. It is twice as long as the last one, unless that one ended long ago.
-func (p *attemptPause) begin(shortest time.Duration) {
-	if time.Since(p.until) > p.length+time.Minute {
-		p.length = 0
+// next returns the failure that follows. Its pause is twice as long, unless the earlier failure is long past.
+func (f failedOffer) next(by string, shortest time.Duration) failedOffer {
+	pause := shortest
+	if isRecent := time.Since(f.retryAt) < max(f.pause, firstPause); isRecent {
+		pause = min(2*f.pause, longestPause)
 	}
-	p.length = min(max(2*p.length, shortest), longestPause)
-	p.until = time.Now().Add(p.length)
+	return failedOffer{by, pause, time.Now().Add(pause)}
 }
 
 // acceptOffer hands leadership over if a voter offers to lead.
 func (h *handover) acceptOffer(ctx context.Context, term uint64) {
 	to := h.bestOffer()
-	if to.ID == "" || time.Now().Before(h.afterFailure.until) || h.cfg.Clock.Paused() {
+	if to.ID == "" || time.Now().Before(h.failed.retryAt) || h.cfg.Clock.Paused() {
 		return
 	}
-	if !h.isReady(ctx, term, to) || !h.membership.Follower(to.ID).OffersToLead {
-		return
-	}
-
 	// Without new entries, the successor can get the whole log. A refused write is repeated at the next leader.
 	h.library.handingOver.Store(true)
 	defer h.library.handingOver.Store(false)
-	event := HandedOver{Cause: kvv1.Event_CAUSE_BLOCKED_LEADER}
-	last, isCaughtUp := h.awaitLog(ctx, to)
-	if isCaughtUp && !h.handOver(term, to, last, event) {
-		return // an entry was already on its way into the log, so the next sample tries again
-	}
-	if h.library.succeeded() != nil || h.info.Leader().ID == to.ID {
-		h.afterFailure = attemptPause{}
+
+	switch h.handOverWhenReady(ctx, term, to) {
+	case succeeded:
+		h.failed = failedOffer{}
 		return
-	}
-	// With slow disks, the successor is still storing its term. A voter that got a further entry would refuse its vote.
-	if h.library.replicator.AskedToCampaign(term) == raft.ServerID(to.ID) {
+	case undecided:
+		// A slow successor is still storing its term. A voter that got a further entry would refuse its vote.
 		wait.Sleep(ctx, h.slowStep())
 	}
-	h.afterFailure.begin(10 * h.cfg.ElectionTimeout)
+	h.failed = h.failed.next(to.ID, 10*h.cfg.ElectionTimeout)
 }
 
 // slowStep returns the time for two of the slowest syncs and round trips that kv bears.
 func (h *handover) slowStep() time.Duration { return 5 * h.cfg.ElectionTimeout }
 
-// bestOffer returns the voter with the longest log among those that offer to lead, or the zero value for none.
+// bestOffer returns the voter with the longest log among those that offer to lead, or the zero value for none. The
+// voter whose offer has failed last comes after all others.
 func (h *handover) bestOffer() (best Server) {
 	var longest uint64
 	for _, s := range h.info.otherVoters() {
 		f, isLeaving := h.membership.Follower(s.ID), h.info.address(raft.ServerID(s.ID)) == ""
-		if f.OffersToLead && f.Answers && !isLeaving && f.Match > longest {
+		if !f.OffersToLead || !f.Answers || isLeaving {
+			continue
+		}
+		if best.ID == "" || best.ID == h.failed.by || (f.Match > longest && s.ID != h.failed.by) {
 			best, longest = s, f.Match
 		}
 	}
 	return best
 }
 
-// isReady reports whether a voter keeps up with the log, before any write is refused for its sake. It also opens the
-// connection for the request to campaign, which would otherwise time out on a slow link.
-func (h *handover) isReady(ctx context.Context, term uint64, to Server) bool {
-	call, cancel := h.cfg.Clock.WithTimeout(ctx, connectPatience(h.cfg))
-	defer cancel()
-	if _, err := h.confirm(call, to, &kvv1.ConfirmRequest{Term: term}); err != nil {
-		return false
-	}
-	_, isCaughtUp := h.awaitLog(ctx, to)
-	return isCaughtUp
-}
-
-// awaitLog returns the last index of the log, and whether a voter has stored that entry in time.
-func (h *handover) awaitLog(ctx context.Context, s Server) (last uint64, isStored bool) {
-	ctx, cancel := context.WithTimeout(ctx, h.slowStep())
-	defer cancel()
-	last, err := h.cfg.Stores.Log.LastIndex()
-	if err != nil {
-		return 0, false
-	}
-	for h.membership.Follower(s.ID).Match < last {
-		if !wait.Sleep(ctx, h.cfg.ElectionTimeout/500) {
-			return last, false
+// handOverWhenReady waits until a voter has the whole log, and then hands over. The log still grows by the entries that
+// were proposed earlier.
+//
+// The firewall may also keep entries from reaching anybody. So if the voter stores nothing for a while, it is enough
+// that no other follower has more entries, because then each of them can vote for it.
+func (h *handover) handOverWhenReady(ctx context.Context, term uint64, to Server) handoverResult {
+	var stored uint64
+	for progressed := time.Now(); wait.Sleep(ctx, checkEvery); {
+		f := h.membership.Follower(to.ID)
+		if f.Match > stored {
+			stored, progressed = f.Match, time.Now()
+		}
+		isAhead := func(s Server) bool { return h.membership.Follower(s.ID).Match > stored }
+		isStuck := time.Since(progressed) > h.slowStep()
+		last, err := h.cfg.Stores.Log.LastIndex()
+		switch {
+		case err != nil, !f.OffersToLead, isStuck && slices.ContainsFunc(h.info.otherVoters(), isAhead):
+			return notAsked
+		case stored < last && !isStuck:
+			continue
+		}
+		result := h.handOver(term, to, last, HandedOver{Cause: kvv1.Event_CAUSE_BLOCKED_LEADER})
+		if result != notAsked || isStuck {
+			return result
 		}
 	}
-	return last, true
+	return notAsked
 }

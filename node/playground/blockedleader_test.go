@@ -18,12 +18,14 @@ import (
 )
 
 // block blocks connections. "23>1 1>4" stands for those of n2 and n3 to n1, and those of n1 to n4.
-func block(c *Cluster, pattern string) {
+func block(c *Cluster, pattern string) { forEachLink(pattern, c.Network().Block) }
+
+func forEachLink(pattern string, do func(from, to string)) {
 	for _, rule := range strings.Fields(pattern) {
 		callers, receivers, _ := strings.Cut(rule, ">")
 		for _, from := range callers {
 			for _, to := range receivers {
-				c.Network().Block(fmt.Sprintf("n%c", from), fmt.Sprintf("n%c", to))
+				do(fmt.Sprintf("n%c", from), fmt.Sprintf("n%c", to))
 			}
 		}
 	}
@@ -66,12 +68,16 @@ func repeatFor(t *testing.T, length time.Duration, kv etcdpb.KVClient, do reques
 
 // keepPutting lets a client put at a node five times a second, until the test ends.
 func keepPutting(t *testing.T, c *Cluster, name string) {
+	keepAsking(t, c, name, etcdPut, 200*time.Millisecond)
+}
+
+func keepAsking(t *testing.T, c *Cluster, name string, do request, pause time.Duration) {
 	kv, ended := etcdAt(t, c, name), make(chan struct{})
 	t.Cleanup(func() { <-ended })
 	go func() {
 		defer close(ended)
-		for ; t.Context().Err() == nil; time.Sleep(200 * time.Millisecond) {
-			repeatFor(t, 5*time.Second, kv, etcdPut) // it may fail
+		for ; t.Context().Err() == nil; time.Sleep(pause) {
+			repeatFor(t, 5*time.Second, kv, do) // it may fail
 		}
 	}()
 }
@@ -131,6 +137,56 @@ func TestBlockedLeaderHandsOver(t *testing.T) {
 	}
 }
 
+// Entries are always on their way, so the successor has the whole log only if the leader stops taking new ones.
+func TestBusyBlockedLeaderHandsOver(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const sync = 300 * time.Millisecond
+		delay := fault.Fault{Kind: fault.Delay, Delay: 100 * time.Millisecond}
+		c, _ := clusterLedByN1(t, 3, slowDisk("n1", sync), slowDisk("n2", sync), slowDisk("n3", sync), delay)
+		for range 16 {
+			keepAsking(t, c, "n1", etcdPut, 150*time.Millisecond)
+		}
+		time.Sleep(3 * time.Second)
+		block(c, "23>1")
+		if !repeatFor(t, 30*time.Second, etcdAt(t, c, "n2"), etcdPut) {
+			t.Error("n2 has not served within 30 s")
+		}
+	})
+}
+
+// Most firewalls let open connections go on. The members close a connection after two minutes without a call.
+func TestOnlyNewConnectionsAreBlocked(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	for name, c := range map[string]struct {
+		blocks  string
+		prepare func(*testing.T, *Cluster)
+		within  time.Duration
+	}{
+		"reads still pass": {"23>1", func(t *testing.T, c *Cluster) {
+			keepAsking(t, c, "n2", etcdGet, 50*time.Millisecond)
+			time.Sleep(70 * time.Second)
+		}, 5 * time.Second},
+		"the leader opens none either": {"23>1 1>23", func(*testing.T, *Cluster) {
+			time.Sleep(130 * time.Second)
+		}, 15 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				cluster, _ := clusterLedByN1(t, 3)
+				c.prepare(t, cluster)
+				forEachLink(c.blocks, cluster.Network().BlockNew)
+				keepPutting(t, cluster, "n1")
+				if !repeatFor(t, c.within, etcdAt(t, cluster, "n2"), etcdPut) {
+					t.Errorf("n2 has not served within %s", c.within)
+				}
+			})
+		})
+	}
+}
+
 // Each leader hands over in time if the firewall follows it.
 func TestFirewallFollowsTheLeader(t *testing.T) {
 	t.Parallel()
@@ -179,6 +235,10 @@ func TestLeaderStaysDespiteBlocks(t *testing.T) {
 				must(t, c.Start(t.Context(), "n3"))
 				time.Sleep(time.Second)
 			}
+		}},
+		"the others lose messages": {3, func(t *testing.T, c *Cluster) {
+			must(t, c.Break(fault.Fault{Kind: fault.Drop, From: "n2", To: "n3", Percent: 60}))
+			block(c, "23>1")
 		}},
 		"slow links": {3, func(t *testing.T, c *Cluster) {
 			block(c, "2>1")

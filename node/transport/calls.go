@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -43,17 +42,22 @@ func (t *Transport) Poll(
 	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, req)
 }
 
-// Ping returns nil if a member answers both on the connection of Conn and on that of ReadIndex. It tries both, because
-// a firewall may block a new connection while an older one goes on.
+// Ping returns nil if a member answers on the connection of heartbeats and of ReadIndex.
 func (t *Transport) Ping(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) error {
 	p, err := t.peers.get(id, addr)
 	if err != nil {
 		return notConnected(err)
 	}
-	var calls errgroup.Group
-	calls.Go(func() error { return p.control.expectMember(ctx, id) })
-	calls.Go(func() error { return p.pooled.expectMember(ctx, id) })
-	return calls.Wait()
+	return p.pooled.expectMember(ctx, id)
+}
+
+// PingConn is Ping for the connection of Conn.
+func (t *Transport) PingConn(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) error {
+	p, err := t.peers.get(id, addr)
+	if err != nil {
+		return notConnected(err)
+	}
+	return p.control.expectMember(ctx, id)
 }
 
 // Announce makes one call to a node, which thereby admits this process. The answer does not matter. The call has a
@@ -161,6 +165,8 @@ type call struct {
 	target  raft.ServerAddress
 	timeout time.Duration
 	wait    bool // for a connection, instead of failing at once
+	// withHeartbeats lets invoke use the connection of the heartbeats, which a leader always has open.
+	withHeartbeats bool
 
 	mark *kverr.SentMark // that invoke sets; nil for none
 }
@@ -176,7 +182,11 @@ func (t *Transport) invoke[Req, Resp any](
 	}
 	ctx, cancel := t.cfg.Clock.WithTimeout(t.calls.context(), c.timeout)
 	defer cancel()
-	resp, err := method(kvv1.NewRaftClient(p.control), c.mark.In(ctx), req, grpc.WaitForReady(c.wait))
+	conn := p.control
+	if c.withHeartbeats {
+		conn = p.pooled
+	}
+	resp, err := method(kvv1.NewRaftClient(conn), c.mark.In(ctx), req, grpc.WaitForReady(c.wait))
 	if err != nil {
 		return none, t.refused(callError(ctx, c, err))
 	}

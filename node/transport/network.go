@@ -50,6 +50,7 @@ func (n network) RequestPreVote(id raft.ServerID, address raft.ServerAddress, r 
 
 func (n network) TimeoutNow(id raft.ServerID, address raft.ServerAddress, r *kvv1.TimeoutNowRequest) (*kvv1.TimeoutNowResponse, error) {
 	c := call{name: "timeout now", id: id, target: address, timeout: n.t.cfg.ElectionTimeout, mark: new(kverr.SentMark)}
+	c.withHeartbeats = true // a new connection may be blocked, or take longer than the call may
 	resp, err := n.t.invoke(c, kvv1.RaftClient.TimeoutNow, r)
 	if err != nil && !c.mark.Sent() {
 		return nil, fmt.Errorf("%w: %w", replication.ErrNotSent, err)

@@ -38,7 +38,7 @@ type Network struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
-	// blocks has the endpoints of each block; see firewall.go.
+	// blocks says for the endpoints of each block whether it also stops open connections; see firewall.go.
 	blocks sync.Map
 
 	mu       sync.Mutex          // guards everything below

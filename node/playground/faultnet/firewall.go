@@ -22,13 +22,16 @@ const (
 // so Heal does not end it and the shell does not know it.
 func (n *Network) Block(from, to string) { n.blocks.Store(endpoints{from, to}, true) }
 
+// BlockNew is like Block, but lets the connections go on that are already open.
+func (n *Network) BlockNew(from, to string) { n.blocks.Store(endpoints{from, to}, false) }
+
 // Unblock ends all blocks.
 func (n *Network) Unblock() { n.blocks.Clear() }
 
-// Blocks reports whether the connections of one node to another are blocked.
-func (n *Network) Blocks(from, to string) bool {
-	_, isBlocked := n.blocks.Load(endpoints{from, to})
-	return isBlocked
+// blocked reports whether the new connections of one node to another are blocked, and whether the open ones are.
+func (n *Network) blocked(from, to string) (newOnes, openOnes bool) {
+	all, found := n.blocks.Load(endpoints{from, to})
+	return found, all == true
 }
 
 // Firewall returns the network of a node, in which blocks take effect. inner is nil for that of the operating system.
@@ -45,7 +48,7 @@ type firewall struct {
 // Dial implements dial.Network.
 func (f firewall) Dial(ctx context.Context, address string) (net.Conn, error) {
 	to := f.n.cfg.NameAt(address)
-	if f.n.Blocks(f.from, to) {
+	if isBlocked, _ := f.n.blocked(f.from, to); isBlocked {
 		wait.Sleep(ctx, dialTimeout)
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}
 	}
@@ -53,20 +56,21 @@ func (f firewall) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &guardedConn{Conn: conn, isBlocked: func() bool { return f.n.Blocks(f.from, to) }}, nil
+	return &guardedConn{Conn: conn, n: f.n, endpoints: endpoints{f.from, to}}, nil
 }
 
 // guardedConn is a connection through a firewall. From its first blocked write on it sends nothing, and it breaks after
 // deadAfter.
 type guardedConn struct {
 	net.Conn
-	isBlocked func() bool
-	isBroken  atomic.Bool
+	endpoints
+	n        *Network
+	isBroken atomic.Bool
 }
 
 // Write implements net.Conn.
 func (c *guardedConn) Write(data []byte) (int, error) {
-	if c.isBlocked() && !c.isBroken.Swap(true) {
+	if _, isBlocked := c.n.blocked(c.from, c.to); isBlocked && !c.isBroken.Swap(true) {
 		time.AfterFunc(deadAfter, func() { _ = c.Conn.Close() })
 	}
 	if c.isBroken.Load() {

@@ -36,7 +36,9 @@ func (m Message) connection() int {
 	switch {
 	case m.Kind == Snapshot || m.Entries > 0:
 		return bulkConnection
-	case m.Kind == Heartbeat || m.Kind == Append || m.Kind == Confirm:
+	case m.Kind == Heartbeat || m.Kind == Append || m.Kind == Confirm || m.Kind == TimeoutNow:
+		return heartbeatConnection
+	case m.RPC == "Identify": // it mostly has a connection of its own, so it waits behind no large request
 		return heartbeatConnection
 	default:
 		return controlConnection

@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/client/internal/leaserule"
+	"kv/proto/kverr"
 )
 
 const (
@@ -33,7 +34,7 @@ const (
 // It stops after any other error. The result then has the changes that were made, and a new plan
 // for the same source has the rest.
 func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Result, error) {
-	a := &apply{plan: p, store: newPatient(st), progress: progress, most: batchChanges}
+	a := &apply{plan: p, store: newPatient(st), progress: progress, most: batchChanges, unsure: map[string]bool{}}
 	a.result = Result{Header: p.Present, Missing: p.Missing, MissingKeys: slices.Clone(p.MissingKeys)}
 	if p.Overwritten > 0 && p.AllOrNothing {
 		return a.result, client.ErrConflict.Withf("%.100q was written since", p.OverwrittenBy[0].KV.Key)
@@ -56,8 +57,11 @@ func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Resu
 	if rest != nil {
 		a.sendParts(ctx, rest, needsRoom)
 	}
-	if a.err == nil && p.move != nil && p.move.Prefix && !isGuarded {
-		a.err = p.move.countLeft(ctx, a.store, &a.result)
+	if a.err == nil && !isGuarded {
+		a.err = p.method.review(ctx, a.store, &a.result)
+	}
+	if a.err != nil && len(a.unsure) > 0 {
+		a.result.Unknown, a.err = uint64(len(a.unsure)), kverr.From(a.err).WithOutcome(client.Unknown)
 	}
 	return a.result, cmp.Or(a.err, a.result.incomplete())
 }
@@ -72,6 +76,8 @@ type apply struct {
 	most   int        // changes in one of several transactions
 	result Result
 	err    error // see fail
+	// unsure has the keys of the changes that a transaction with an unknown outcome may have made.
+	unsure map[string]bool
 }
 
 // sendWhole executes the plan as one transaction. If that turns out to be impossible, it returns the changes that are
@@ -81,14 +87,14 @@ func (a *apply) sendWhole(ctx context.Context) (rest iter.Seq2[spooled, error], 
 	b := &batch{allOrNothing: p.AllOrNothing}
 	for c, err := range p.spooled() {
 		if err != nil {
-			a.fail(nil, err)
+			a.fail(err)
 			return nil, false
 		}
-		if p.AllOrNothing || p.needsWrite(c.change) {
+		if p.AllOrNothing || c.needsWrite() {
 			b.changes = append(b.changes, c)
 		}
 	}
-	if p.AllOrNothing && ((p.prunes && !p.isPartial) || (p.move != nil && p.move.Prefix)) {
+	if p.AllOrNothing && p.clears {
 		b.newest = p.Present.Revision
 	}
 	if a.execute(ctx, b) {
@@ -139,15 +145,15 @@ func (a *apply) sendPhase(ctx context.Context, changes iter.Seq2[spooled, error]
 	}
 	for c, err := range changes {
 		if err != nil {
-			a.fail(nil, err)
+			a.fail(err)
 		}
 		if a.failed() {
 			return
 		}
-		if !a.plan.needsWrite(c.change) || !isDue(c) {
+		if !c.needsWrite() || !isDue(c) {
 			continue
 		}
-		bytes := a.plan.bytesOf(c.change)
+		bytes := c.txnBytes()
 		if len(next) >= a.limit() || (len(next) > 0 && size+bytes > batchBytes) {
 			send()
 		}
@@ -189,18 +195,34 @@ func (a *apply) failed() bool {
 	return a.err != nil
 }
 
-// fail notes the error of a transaction with some changes. It keeps the first error, but prefers one with an unknown
-// outcome.
-func (a *apply) fail(changes []spooled, err error) {
+// fail notes an error. It keeps the first error, but prefers one with an unknown outcome.
+func (a *apply) fail(err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	unknown := client.OutcomeOf(err) == client.Unknown
 	if a.err == nil || (unknown && client.OutcomeOf(a.err) != client.Unknown) {
 		a.err = err
 	}
-	if unknown {
-		a.result.Unknown += uint64(a.plan.countWrites(changes))
+}
+
+// doubt notes that a transaction with some changes may have been executed, until record learns more.
+func (a *apply) doubt(changes []spooled) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, c := range changes {
+		if c.needsWrite() {
+			a.unsure[c.Key] = true
+		}
 	}
+}
+
+// settled says what has become of some changes.
+type settled struct {
+	header     client.Header
+	wasWritten bool      // by the transaction with that header
+	done       []spooled // they need no more work, perhaps thanks to an earlier attempt
+	changed    []string  // given up, because another client has changed the key
+	known      []spooled // their keys were read after all attempts, so their outcome is no longer unknown
 }
 
 // record counts what has become of some keys, and reports the progress.
@@ -208,11 +230,14 @@ func (a *apply) record(s settled) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r := &a.result
+	for _, c := range slices.Concat(s.done, s.known) {
+		delete(a.unsure, c.Key)
+	}
 	for _, c := range s.done {
 		switch isExpired := c.source.stateNow() == leaserule.Expired; {
 		case c.Kind == Put:
 			r.Put++
-		case a.plan.needsWrite(c.change):
+		case c.needsWrite():
 			r.Delete++
 		case c.Kind == Missing:
 			r.Missing, r.MissingKeys = r.Missing+1, appendNamed(r.MissingKeys, c.Key)

@@ -23,10 +23,6 @@ func never(key string) client.Compare { return client.ModRevisionIs(key, math.Ma
 // fitsTxn reports whether the cluster takes all changes of the plan in one transaction. The limit on operations depends
 // on the cluster's version and flags. So it sends a transaction with as many conditions, which only reads.
 func (p *Plan) fitsTxn(ctx context.Context, st Store) bool {
-	conditions := int(p.Changes())
-	if p.move != nil {
-		conditions *= 2
-	}
 	c, isClient := st.(clientStore)
 	switch {
 	case p.Changes() <= 1:
@@ -34,9 +30,9 @@ func (p *Plan) fitsTxn(ctx context.Context, st Store) bool {
 	case p.txnBytes > defaultTxnBytes, p.txnBytes > defaultEtcdTxnBytes && isEtcd(ctx, st):
 		return false
 	case !isClient:
-		return conditions <= defaultTxnOps
+		return p.conditions <= defaultTxnOps
 	}
-	_, err := c.Txn(ctx, client.Txn{If: slices.Repeat([]client.Compare{never(p.shortestKey)}, conditions)})
+	_, err := c.Txn(ctx, client.Txn{If: slices.Repeat([]client.Compare{never(p.shortestKey)}, p.conditions)})
 	return !isOneOf(err, tooLarge) // Apply meets any other error again
 }
 
@@ -99,16 +95,15 @@ func (p *Plan) CheckUnchanged(ctx context.Context, c *client.Client, keys client
 	if len(leased) == 0 {
 		return nil
 	}
-	for d, err := range p.All() {
-		last, isChanged := leased[d.Key]
-		if !isChanged && err == nil && p.move != nil {
-			last, isChanged = leased[p.move.sourceOf(d.Key)]
-		}
-		switch {
-		case err != nil:
+	for c, err := range p.spooled() {
+		if err != nil {
 			return err
-		case isChanged:
-			return errChangedAfter(last, revision)
+		}
+		for _, key := range c.keys() {
+			last, isChanged := leased[key]
+			if isChanged && c.needsWrite() {
+				return errChangedAfter(last, revision)
+			}
 		}
 	}
 	return nil

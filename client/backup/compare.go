@@ -81,6 +81,8 @@ type source struct {
 	ifEnded leaserule.Source
 	// origin is the revision that has written the key of the source, if that was in this cluster.
 	origin uint64
+	// taken, unless it is "", is the key that has the value now. The transaction that writes the value deletes that key.
+	taken string
 }
 
 // stateNow returns the state, which changes when the expiry comes.
@@ -154,6 +156,19 @@ type change struct {
 	Difference
 	source source
 	target leaserule.Target
+}
+
+// needsWrite reports whether a change has an operation in a transaction.
+func (c change) needsWrite() bool {
+	return c.Kind == Put || c.Kind == Delete || (c.Kind == Same && c.source.taken != "")
+}
+
+// keys returns the keys that a change depends on, and may write.
+func (c change) keys() []string {
+	if c.source.taken == "" {
+		return []string{c.Key}
+	}
+	return []string{c.Key, c.source.taken}
 }
 
 // changeOf decides what the plan does with a key.

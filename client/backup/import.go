@@ -59,7 +59,8 @@ func newImportPlan(
 	defer cancel()
 	var sorted sorter
 	defer sorted.spool.close() // an error concerns a temporary file that was deleted already
-	p := &Plan{name: recordsSource, prunes: pruned != nil, AllOrNothing: true, leases: newLeaseFinder(ctx, st)}
+	p := newPlan(ctx, st)
+	p.name, p.prunes, p.clears, p.AllOrNothing = recordsSource, pruned != nil, pruned != nil, true
 	keys := &p.Backup.Keys
 	var lists listCheck
 	var onRepeat func(key string, earlier, later int)

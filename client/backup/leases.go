@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -91,6 +92,31 @@ func (f leaseFinder) verify(ctx context.Context, sources []*source) error {
 		})
 	}
 	return calls.Wait()
+}
+
+// refusedLease are the errors of a transaction that may attach a key to a lease which has ended, or is another user's.
+var refusedLease = []error{client.ErrLeaseNotFound, client.ErrPermissionDenied}
+
+// explain finds the changes of a refused transaction that cannot have the lease of their source, and corrects their
+// sources. It returns the refusal if that has another cause.
+func (f leaseFinder) explain(ctx context.Context, refusal error, changes []spooled) error {
+	if f.client == nil {
+		return refusal
+	}
+	var sources []*source
+	for i, c := range changes {
+		if c.Kind == Put && c.source.state == leaserule.LeaseLives && !c.KeepsLease {
+			sources = append(sources, &changes[i].source)
+		}
+	}
+	if err := f.verify(ctx, sources); err != nil {
+		return notDone(err)
+	}
+	isCorrected := slices.ContainsFunc(sources, func(s *source) bool { return s.state != leaserule.LeaseLives })
+	if !isCorrected && errors.Is(refusal, client.ErrPermissionDenied) {
+		return refusal
+	}
+	return nil
 }
 
 // ask returns a lease. Errors: ErrLeaseNotFound, and with the lease ErrPermissionDenied if the caller may not attach

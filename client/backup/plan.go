@@ -41,16 +41,22 @@ type Plan struct {
 	BeforeSplit func() error
 
 	name   sourceName
+	method method
 	prunes bool // the plan deletes keys that the source lacks
-	// isPartial: the source has only some keys of the range, so a key that another client creates there does not
-	// matter.
+	// clears: the plan would also have deleted or moved a key that another client creates in its range.
+	clears bool
+	// isPartial: the source has only some keys of the range.
 	isPartial bool
-	move      *Transfer // nil unless the plan deletes its source
-	unread    []string  // sorted; see Record.Unread
+	unread    []string // sorted; see Record.Unread
 	leases    leaseFinder
 	atomic    bool
 	spool     spool // the changes, and the first keys that are the Same; see entryOf
 	sizes
+}
+
+// newPlan returns a plan without changes.
+func newPlan(ctx context.Context, st Store) *Plan {
+	return &Plan{method: copying{}, leases: newLeaseFinder(ctx, st)}
 }
 
 // sourceName says what the source of a plan is. It is only for reports: no rule depends on it.
@@ -64,10 +70,12 @@ const (
 
 // sizes are what the limits of a cluster must allow for a plan.
 type sizes struct {
-	txnBytes int   // of all changes in a transaction
-	growth   int64 // of the store, as the quota counts it
-	peak     int64 // the growth before any room is freed
-	replaced int64 // the versions that go into the history, as the quota counts them
+	conditions int    // of all changes in a transaction
+	writes     uint64 // the number of puts and deletions
+	txnBytes   int    // of all changes in a transaction
+	growth     int64  // of the store, as the quota counts it
+	peak       int64  // the growth before any room is freed
+	replaced   int64  // the versions that go into the history, as the quota counts them
 	// longestKey and longestValue are the puts that a cluster is most likely to refuse.
 	longestKey, longestValue Difference
 	shortestKey              string
@@ -107,7 +115,7 @@ func (p *Plan) add(c change, overwrite *client.Change) {
 		p.Expired++
 	}
 	switch {
-	case overwrite != nil && p.needsWrite(c):
+	case overwrite != nil && c.needsWrite():
 		if p.Overwritten++; p.Overwritten <= mostNamed {
 			p.OverwrittenBy = append(p.OverwrittenBy, *overwrite)
 		}
@@ -118,7 +126,7 @@ func (p *Plan) add(c change, overwrite *client.Change) {
 	case c.Kind == Missing:
 		p.Missing++
 		p.MissingKeys = appendNamed(p.MissingKeys, c.Key)
-	case c.Kind == Same && p.move == nil:
+	case c.Kind == Same && !c.needsWrite():
 		if p.Same++; p.Same <= defaultTxnOps { // AllOrNothing makes it a condition
 			p.spool.add(entryOf(c, false))
 		}
@@ -139,15 +147,20 @@ func (p *Plan) addChange(c change) {
 	if c.ModRevision != 0 && c.Kind != Same {
 		replaced = quotaBytes(c.Key, c.Prev, c.PrevLease != 0)
 	}
-	if p.move != nil {
-		replaced += quotaBytes(p.move.sourceOf(c.Key), c.source.value, c.source.lease != 0)
+	if c.source.taken != "" {
+		replaced += quotaBytes(c.source.taken, c.source.value, c.source.lease != 0)
 	}
 	if p.shortestKey == "" || len(c.Key) < len(p.shortestKey) {
 		p.shortestKey = c.Key
 	}
 	growth := written - replaced
 	p.growth, p.peak, p.replaced = p.growth+growth, p.peak+max(growth, 0), p.replaced+replaced
-	p.txnBytes += p.bytesOf(c)
+	p.txnBytes += c.txnBytes()
+	p.conditions += len(c.keys())
+	p.writes += uint64(len(c.keys()))
+	if c.Kind == Same {
+		p.writes--
+	}
 	p.spool.add(entryOf(c, growth > 0))
 }
 
@@ -178,14 +191,6 @@ func (p *Plan) IsRevert() bool { return p.name == pastSource }
 // Changes returns the number of keys to change.
 func (p *Plan) Changes() uint64 { return p.Put + p.Delete }
 
-// writes returns the number of puts and deletions.
-func (p *Plan) writes() uint64 {
-	if p.move != nil {
-		return p.Changes() + p.Put // each also deletes its source
-	}
-	return p.Changes()
-}
-
 // Atomic reports whether Apply needs only one transaction, so that no client sees half of the changes. After Apply, the
 // answer is certain. Before, it may still become false, as when other clients keep changing the same keys.
 func (p *Plan) Atomic() bool { return p.atomic }
@@ -194,14 +199,14 @@ func (p *Plan) Atomic() bool { return p.atomic }
 // they replace. Otherwise the cluster may compact the revision of Present while Apply runs. It reports true if the
 // status has no limits.
 func (p *Plan) FitsHistory(s client.Status) bool {
-	return s.MaxHistoryChanges == 0 || (p.writes() <= s.MaxHistoryChanges && uint64(p.replaced) <= s.MaxHistoryBytes)
+	return s.MaxHistoryChanges == 0 || (p.writes <= s.MaxHistoryChanges && uint64(p.replaced) <= s.MaxHistoryBytes)
 }
 
 // All yields the keys to change, in order.
 func (p *Plan) All() iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
 		for c, err := range p.spooled() {
-			if err == nil && !p.needsWrite(c.change) {
+			if err == nil && !c.needsWrite() {
 				continue
 			}
 			if c.Kind == Same { // a move only deletes its source
@@ -212,11 +217,6 @@ func (p *Plan) All() iter.Seq2[Difference, error] {
 			}
 		}
 	}
-}
-
-// needsWrite reports whether a change has an operation in a transaction.
-func (p *Plan) needsWrite(c change) bool {
-	return c.Kind == Put || c.Kind == Delete || (c.Kind == Same && p.move != nil)
 }
 
 // Close deletes the temporary file.

@@ -17,7 +17,8 @@ type spooled struct {
 	grows bool // it makes the store larger
 }
 
-// entryOf returns the entry for a change. Its extra bytes are numbers, and then the value in the store.
+// entryOf returns the entry for a change. Its extra bytes are numbers, the key that it takes, and then the value
+// in the store.
 func entryOf(c change, grows bool) entry {
 	var expires, growing, keeps uint64
 	if !c.source.expires.IsZero() {
@@ -32,10 +33,11 @@ func entryOf(c change, grows bool) entry {
 	var extra []byte
 	for _, n := range []uint64{
 		uint64(c.source.state), uint64(c.source.ifEnded), uint64(c.source.lease), expires, c.source.origin,
-		uint64(c.target), uint64(c.PrevLease), uint64(c.Lease), keeps, growing,
+		uint64(c.target), uint64(c.PrevLease), uint64(c.Lease), keeps, growing, uint64(len(c.source.taken)),
 	} {
 		extra = binary.AppendUvarint(extra, n)
 	}
+	extra = append(extra, c.source.taken...)
 	if c.Kind != Same { // otherwise it is the value of the source
 		extra = append(extra, c.Prev...)
 	}
@@ -59,7 +61,9 @@ func spooledOf(e entry) spooled {
 	c.target, c.PrevLease, c.Lease = leaserule.Target(next()), client.LeaseID(next()), client.LeaseID(next())
 	c.KeepsLease = next() == 1
 	grows := next() == 1
-	switch c.Prev = e.extra; {
+	takenBytes := next()
+	c.source.taken, c.Prev = string(e.extra[:takenBytes]), e.extra[takenBytes:]
+	switch {
 	case c.Kind == Same:
 		c.Prev = e.value
 	case c.Kind == Put && c.Lease == 0 && s.state == leaserule.HasTimeLeft:

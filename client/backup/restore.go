@@ -45,7 +45,8 @@ func NewRangePlan(
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Keys: keys, Present: present, prunes: true, leases: newLeaseFinder(ctx, st)}
+	p := newPlan(ctx, st)
+	p.Keys, p.Present, p.prunes, p.clears = keys, present, true, true
 	rd.SetClockOffset(p.leases.offset())
 	if err := p.compare(ctx, st, p.leases.verified(ctx, pairUp(p.savedSources(rd), found)), progress); err != nil {
 		return nil, err

@@ -21,7 +21,8 @@ func NewRevertPlan(
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Keys: keys}
+	p := newPlan(ctx, Of(c))
+	p.Keys, p.clears = keys, true
 	if err := p.takeBack(ctx, c, since, revision, nil, progress); err != nil {
 		return nil, err
 	}
@@ -42,7 +43,8 @@ func NewUserRevertPlan(
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Keys: keys, isPartial: true}
+	p := newPlan(ctx, Of(c))
+	p.Keys, p.isPartial = keys, true
 	if err := p.takeBack(ctx, c, since, revision, nil, progress); err != nil {
 		return nil, err
 	}
@@ -60,7 +62,8 @@ func NewUndoPlan(ctx context.Context, c *client.Client, revision uint64, progres
 	if err != nil {
 		return nil, err
 	}
-	p, hasData := &Plan{isPartial: true, AllOrNothing: true}, false
+	p, hasData := newPlan(ctx, Of(c)), false
+	p.isPartial, p.AllOrNothing = true, true
 	see := func(d client.Difference) {
 		made := d.Selected
 		p.Keys = client.Range{From: cmp.Or(p.Keys.From, made.KV.Key), To: made.KV.Key + "\x00"}
@@ -85,7 +88,7 @@ func UndoIsAtomic(ctx context.Context, c *client.Client, revision uint64, key st
 		return false
 	}
 	changed.Close()
-	p := &Plan{Put: changed.Count}
+	p := &Plan{Put: changed.Count, conditions: int(changed.Count)}
 	p.txnBytes, p.shortestKey = int(2*changed.KeyBytes+changed.ValueBytes+changed.Count*encodingBytes), key
 	return changed.Count > 0 && p.fitsTxn(ctx, Of(c))
 }
@@ -97,7 +100,7 @@ func (p *Plan) takeBack(
 	see func(client.Difference), progress func(keys uint64),
 ) error {
 	defer all.Close()
-	p.Present, p.name, p.prunes, p.leases = all.Header, pastSource, true, newLeaseFinder(ctx, Of(c))
+	p.Present, p.name, p.prunes = all.Header, pastSource, true
 	changed := func(yield func(pair, error) bool) {
 		for d, err := range all.All() {
 			next := pair{source: p.pastSource(d), found: d.Now()}

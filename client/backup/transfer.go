@@ -42,9 +42,11 @@ func NewTransferPlan(ctx context.Context, st Store, t Transfer, progress func(ke
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Keys: t.keys(t.From), Present: present, AllOrNothing: true, leases: newLeaseFinder(ctx, st)}
+	p := newPlan(ctx, st)
+	p.Keys, p.Present, p.AllOrNothing = t.keys(t.From), present, true
+	sourceOf := t.sourceOf
 	if t.Move {
-		p.move = &t
+		p.method, p.clears, sourceOf = move{t}, t.Prefix, move{t}.sourceOf
 	}
 	wanted := func(yield func(source, error) bool) {
 		for kv, err := range sources {
@@ -52,7 +54,7 @@ func NewTransferPlan(ctx context.Context, st Store, t Transfer, progress func(ke
 				yield(source{}, err)
 				return
 			}
-			if !yield(p.liveSource(t.targetOf(kv.Key), kv), nil) {
+			if !yield(sourceOf(p, kv), nil) {
 				return
 			}
 		}
@@ -64,8 +66,9 @@ func NewTransferPlan(ctx context.Context, st Store, t Transfer, progress func(ke
 	return p, nil
 }
 
-// liveSource returns a key of the cluster as the source of another key.
-func (p *Plan) liveSource(key string, kv client.KeyValue) source {
+// sourceOf returns a key of the cluster as the source of its target.
+func (t Transfer) sourceOf(p *Plan, kv client.KeyValue) source {
+	key := t.To + kv.Key[len(t.From):]
 	s := source{key: key, value: kv.Value, state: leaserule.LeaseLives, lease: kv.Lease, origin: kv.ModRevision}
 	switch {
 	case kv.Lease == 0:
@@ -100,26 +103,4 @@ func (t Transfer) keys(name string) client.Range {
 		return client.Prefix(name)
 	}
 	return client.Range{From: name, To: name + "\x00"}
-}
-
-func (t Transfer) targetOf(source string) string { return t.To + source[len(t.From):] }
-
-func (t Transfer) sourceOf(target string) string { return t.From + target[len(t.To):] }
-
-// countLeft puts into the result of a move the keys that the source still has.
-func (t Transfer) countLeft(ctx context.Context, store *patient, r *Result) error {
-	_, left, err := store.scan(ctx, t.keys(t.From), Read{}, false)
-	if err != nil {
-		return err
-	}
-	r.Changed, r.Named = 0, nil
-	for kv, err := range left {
-		if err != nil {
-			return err
-		}
-		if !isLock(kv) {
-			r.noteChanged(kv.Key)
-		}
-	}
-	return nil
 }

@@ -13,7 +13,7 @@ import (
 func TestIncompleteRestore(t *testing.T) {
 	t.Parallel()
 	plan := &backup.Plan{Put: 300, Delete: 20}
-	run := &planRun{env: new(command.Env), plan: plan, verb: "restore", args: []string{"f"}}
+	run := &planRun{env: new(command.Env), plan: plan, verb: "restore", args: []string{"f"}, written: oneRange{}}
 	const again = "`restore f` finishes it."
 	for _, c := range []struct {
 		result          backup.Result

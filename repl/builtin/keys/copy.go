@@ -84,7 +84,7 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	run := &planRun{
 		planFlags: t.flags, env: env, plan: plan, verb: t.verb,
 		args: args, sourceFlags: append(flagIf(t.Prefix, "-prefix"), flagIf(t.force, "-force")...),
-		written: []client.Range{to}, reviewed: []client.Range{from, to}, tellsUndo: plan.Put > plan.Added,
+		written: oneRange(to), reviewed: []client.Range{from, to}, tellsUndo: plan.Put > plan.Added,
 		summary: fmt.Sprintf("%s to add, %d to overwrite, %d equal.",
 			words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete),
 		preview: t.preview,
@@ -96,7 +96,7 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 		},
 	}
 	if t.Move {
-		run.written = []client.Range{from, to} // an undo brings the source back before it drops the target
+		run.written = moved{from, to}
 	}
 	if t.checkSeparator() != nil { // it was allowed by --
 		run.sourceFlags = append(run.sourceFlags, "--")

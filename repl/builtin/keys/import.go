@@ -73,7 +73,7 @@ func (f importFile) run(ctx context.Context, env *command.Env, p *backup.Plan) (
 	run := &planRun{
 		planFlags: f.flags, env: env, plan: p, verb: "import",
 		args: append([]string{f.Name}, flagIf(f.prefix != "", f.prefix)...), sourceFlags: f.sourceFlags(nil),
-		written: []client.Range{keys}, reviewed: []client.Range{client.Prefix(f.prefix)},
+		written: oneRange(keys), reviewed: []client.Range{client.Prefix(f.prefix)},
 		asks: f.prune, tellsUndo: f.prune || (p.Put > p.Added && (env.Audience.IsAsked() || !p.Atomic())),
 		isPiped: isPipe(f.Name),
 		summary: fmt.Sprintf("%s to add, %d to change,%s %d unchanged, %d skipped because of a lease.",

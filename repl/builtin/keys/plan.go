@@ -85,13 +85,16 @@ type planRun struct {
 	isPiped bool
 	// summary says what the plan changes.
 	summary string
-	// written are the ranges that the plan changes, in the order in which an undo must revert them. reviewed are those
-	// that -if-rev is about.
-	written, reviewed []client.Range
+	// written has the keys that the plan changes. reviewed are the ranges that -if-rev is about.
+	written  footprint
+	reviewed []client.Range
 	// asks: a person is asked first. tellsUndo: a note says how to undo the change.
 	asks, tellsUndo bool
 	// rescue is set if the source is the history, which the plan's own changes may push out.
 	rescue *rescue
+
+	// remark, unless it is "", is a note for after the run.
+	remark string
 
 	// preview returns the answer to -dry-run, and answer that to a real run.
 	preview func(review) any
@@ -126,8 +129,8 @@ func (r *planRun) run(ctx context.Context) (any, error) {
 	switch {
 	case p.Expired > 0 && p.Expired == p.Count:
 		r.env.Note("Each key of the source has expired, so none comes back.")
-	case p.Expired > 0 && r.verb == "undo": // a restore or a revert of a folder of sessions always has such keys
-		r.env.Note("%s of that revision would have expired by now.", words.Count(p.Expired, "old value"))
+	case r.remark != "":
+		r.env.Note("%s", r.remark)
 	}
 	if r.tellsUndo {
 		undo.note(ctx, result)
@@ -197,7 +200,7 @@ func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
 	env, p := r.env, r.plan
 	defer env.Progress("")
 	if p.Changes() > 0 {
-		unrecorded(env, r.written...)
+		unrecorded(env, r.written.ranges()...)
 	}
 	p.BeforeSplit = func() error {
 		if err := r.rescue.save(ctx, r); err != nil {
@@ -208,7 +211,8 @@ func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
 			"If it is interrupted, " + r.howToFinish() + ".")
 		return nil
 	}
-	result, err := p.Apply(ctx, backup.Of(env.Client), func(done backup.Result) { env.Progress(r.howFar(done)) })
+	show := func(done backup.Result) { env.Progress(r.written.howFar(p, done)) }
+	result, err := p.Apply(ctx, backup.Of(env.Client), show)
 	if result.NotAdvanced != nil {
 		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. "+
 			"Restart the clients of the old cluster, whose watches and expected revisions are no longer valid.",
@@ -218,22 +222,6 @@ func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
 		r.rescue.remove(env)
 	}
 	return result, err
-}
-
-// howFar says how much of the plan is done.
-func (r *planRun) howFar(done backup.Result) string {
-	p := r.plan
-	if r.verb == "move" {
-		return fmt.Sprintf("%d of %s moved", done.Put+done.Delete, words.Count(p.Changes(), "key"))
-	}
-	var counts []string
-	if p.Put > 0 {
-		counts = append(counts, fmt.Sprintf("%d of %s put", done.Put, words.Count(p.Put, "key")))
-	}
-	if p.Delete > 0 {
-		counts = append(counts, fmt.Sprintf("%d of %s deleted", done.Delete, words.Count(p.Delete, "key")))
-	}
-	return strings.Join(counts, ", ")
 }
 
 // report returns the error of a run that has not done all of its plan, with the way on. It is nil after success.
@@ -257,7 +245,7 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 	if isUnwritten {
 		return kverr.Advise(err, advice)
 	}
-	done := r.howFar(result)
+	done := r.written.howFar(r.plan, result)
 	if result.Unknown > 0 {
 		done += fmt.Sprintf(", %d unknown", result.Unknown)
 	}

@@ -47,7 +47,7 @@ func (s *rescue) save(ctx context.Context, r *planRun) error {
 		s.file = file
 		return err
 	}
-	keys := r.written[0]
+	keys := r.written.ranges()[0]
 	words, flags := []string{"backup", "old.kv"}, []string{"-rev", fmt.Sprint(s.revision)}
 	if keys == client.Prefix(keys.From) {
 		words = append(words, flagIf(keys.From != "", keys.From)...)

@@ -167,7 +167,7 @@ func describeBackup(p *backup.Plan) string {
 func restoreRun(env *command.Env, flags planFlags, p *backup.Plan, verb, source string) *planRun {
 	return &planRun{
 		planFlags: flags, env: env, plan: p, verb: verb, asks: true, tellsUndo: true,
-		written: []client.Range{p.Keys}, reviewed: []client.Range{p.Keys},
+		written: oneRange(p.Keys), reviewed: []client.Range{p.Keys},
 		summary: fmt.Sprintf("%s %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
 			source, words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased),
 		preview: func(r review) any { return r.preview(differenceOf, nil) },

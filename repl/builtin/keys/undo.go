@@ -43,7 +43,10 @@ var Undo = &command.Command{
 			}
 			run := restoreRun(env, flags, plan, "undo", fmt.Sprintf("To take back revision %d:", revision))
 			run.args, run.sourceFlags = []string{fmt.Sprint(revision)}, flagIf(*partial, "-partial")
-			run.written, run.reviewed = []client.Range{enclosing(plan.Keys)}, nil
+			run.written, run.reviewed = oneRange(enclosing(plan.Keys)), nil
+			if plan.Expired > 0 {
+				run.remark = words.Count(plan.Expired, "old value") + " of that revision would have expired by now."
+			}
 			run.rescue = &rescue{revision: revision - 1, isPartial: true}
 			if plan.AllOrNothing = !*partial; plan.AllOrNothing && plan.Overwritten > 0 {
 				return nil, refuseOverwritten(run)

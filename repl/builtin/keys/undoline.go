@@ -41,11 +41,10 @@ func checkUndo(ctx context.Context, r *planRun) undoCheck {
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()
 	s, err := r.env.Client.Status(ctx, p.Present.Member)
-	if len(r.written) > 1 { // the history must also outlast the first of the two reverts that undo a move
-		s.MaxHistoryChanges, s.MaxHistoryBytes = (s.MaxHistoryChanges+1)/2, s.MaxHistoryBytes/2
-	}
+	reverts := uint64(len(r.written.ranges())) // each but the last one writes as much to the history as the plan
+	s.MaxHistoryChanges, s.MaxHistoryBytes = (s.MaxHistoryChanges+reverts-1)/reverts, s.MaxHistoryBytes/reverts
 	check := undoCheck{r, err == nil && !p.FitsHistory(s)}
-	if losesKeys := p.Changes() > p.Added || len(r.written) > 1; check.isTooLarge && losesKeys {
+	if check.isTooLarge && r.written.losesKeys(p) {
 		r.env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
 			"If you may need the present keys, make a backup first.")
 	}
@@ -58,7 +57,7 @@ func (u undoCheck) isGone(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), compactionWait)
 	defer cancel()
 	for {
-		_, err := countKeys(ctx, u.env, u.written[0], read{revision: u.plan.Present.Revision})
+		_, err := countKeys(ctx, u.env, u.written.ranges()[0], read{revision: u.plan.Present.Revision})
 		if err != nil || !u.isTooLarge {
 			return errors.Is(err, client.ErrCompacted)
 		}
@@ -81,13 +80,13 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 		how = "The cluster had no keys before."
 	case !p.Atomic() && u.isGone(ctx):
 		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."
-	case u.isTooLarge && len(u.written) > 1:
-		how = undoMoveLines(u.env, before, u.written[0], u.written[1])
+	case u.isTooLarge:
+		how = u.written.outgrown(u.env, before)
 	default:
-		how = undoLine(ctx, u.env, r.Transaction, u.written[0])
+		how = undoLine(ctx, u.env, r.Transaction, u.written.ranges()[0])
 	}
 	if how == "" {
-		how = revertLines(u.env, before, u.written...)
+		how = revertLines(u.env, before, u.written.ranges()...)
 		if p.AddedLeased > 0 { // a revert spares newer keys with a lease
 			how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
 		}
@@ -159,20 +158,6 @@ func revertLines(env *command.Env, revision uint64, ranges ...client.Range) stri
 		lines = append(lines, "`"+command.PasteLine(env.LineStart, line, flags)+"`")
 	}
 	return "To undo, until the history is compacted: " + strings.Join(lines, ", then ") + "." + warning
-}
-
-// undoMoveLines says how to undo a move between two prefixes, if the revert of its source may push the old keys of its
-// target out of the history.
-func undoMoveLines(env *command.Env, revision uint64, from, to client.Range) string {
-	rev := fmt.Sprint(revision)
-	lines := []string{
-		command.PasteLine(env.LineStart, []string{"backup", "old.kv", to.From}, []string{"-rev", rev}),
-		command.PasteLine(env.LineStart, []string{"revert", from.From, rev},
-			append([]string{"-prefix"}, flagIf(endsInName(from.From), asIs)...)),
-		fileLine(env, "restore", "old.kv", "", nil),
-	}
-	return "To undo, until the history is compacted: `" + strings.Join(lines, "`, then `") + "`. " +
-		"That also undoes all later writes under these prefixes."
 }
 
 // enclosing returns a range that is easy to type, and has all keys from the first to the last of an import: that of

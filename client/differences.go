@@ -13,8 +13,8 @@ import (
 
 // Difference is a key that was written or deleted after a revision. It may have got its old value back meanwhile.
 //
-// The option By and DifferencesOf select some of the changes. The revision is then the one before the key's last run of
-// selected changes.
+// The option By and DifferencesOf select some of the changes, in order to undo them. The revision is then the one before
+// the oldest selected change of the key that the caller can undo, going from the newest to the oldest.
 type Difference struct {
 	// Before is the key as it was at that revision; nil if it did not exist.
 	Before *KeyValue
@@ -25,9 +25,13 @@ type Difference struct {
 	Detached *Change
 	// WasPermanent: one of the versions from Before to Last has no lease.
 	WasPermanent bool
-	// Selected is the last selected change. It is Last unless others have followed. Overwritten: one of those others is
-	// not the end of a lease.
-	Selected    Change
+	// LeaseLives: the lease of Before still exists. It is false if that is not known, as on etcd.
+	LeaseLives bool
+	// Selected is the last selected change. It is Last unless others have followed.
+	Selected Change
+	// Overwritten: no selected change can be undone, because of a later write. A later write is no conflict if the key
+	// is again as the change left it, and its last writer is the caller or the author of the change. Nor is the end of
+	// a lease.
 	Overwritten bool
 }
 
@@ -135,7 +139,7 @@ func (c *Client) askDifferences(ctx context.Context, req *kvv1.DifferencesReques
 }
 
 func differenceOf(m *kvv1.Difference) Difference {
-	d := Difference{Before: maybeKeyValue(m.GetBefore()), Last: changeOf(m.GetLast())}
+	d := Difference{Before: maybeKeyValue(m.GetBefore()), Last: changeOf(m.GetLast()), LeaseLives: m.GetLeaseLives()}
 	d.Selected, d.Overwritten, d.WasPermanent = d.Last, m.GetOverwritten(), m.GetWasPermanent()
 	if m.GetSelected() != nil {
 		d.Selected = changeOf(m.GetSelected())

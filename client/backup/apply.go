@@ -21,8 +21,8 @@ const (
 )
 
 // Apply executes the plan. It never overwrites a key that has changed since the comparison; see AllOrNothing. If it has
-// left out such a key, or one that is Missing, it returns ErrIncomplete after it has done the rest. progress is called
-// from time to time; it may be nil.
+// left out such a key, or one that is Missing or Denied, it returns ErrIncomplete after it has done the rest. progress
+// is called from time to time; it may be nil.
 //
 // A plan that is not Atomic is several transactions, so other clients may see some changes before the rest. Its puts
 // come before its deletions, unless the quota needs the room.
@@ -36,6 +36,7 @@ const (
 func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Result, error) {
 	a := &apply{plan: p, store: newPatient(st), progress: progress, most: batchChanges, unsure: map[string]bool{}}
 	a.result = Result{Header: p.Present, Missing: p.Missing, MissingKeys: slices.Clone(p.MissingKeys)}
+	a.result.Denied, a.result.DeniedKeys = p.Denied, slices.Clone(p.DeniedKeys)
 	if p.Overwritten > 0 && p.AllOrNothing {
 		return a.result, client.ErrConflict.Withf("%.100q was written since", p.OverwrittenBy[0].KV.Key)
 	}
@@ -241,6 +242,8 @@ func (a *apply) record(s settled) {
 			r.Delete++
 		case c.Kind == Missing:
 			r.Missing, r.MissingKeys = r.Missing+1, appendNamed(r.MissingKeys, c.Key)
+		case c.Kind == Denied:
+			r.Denied, r.DeniedKeys = r.Denied+1, appendNamed(r.DeniedKeys, c.holder())
 		case isExpired && c.Kind != Same:
 			r.Expired++
 		}

@@ -306,3 +306,21 @@ func TestKeyWithALeaseDoesNotCountAsRestored(t *testing.T) {
 		t.Errorf("the key must be reported as changed by another client: %+v, %v", r, err)
 	}
 }
+
+// The member stalls, so the answer to a transaction is lost. The repetition then learns that it has too many changes.
+func TestTransactionIsSplitAfterAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	source := many(100)
+	m := newMemory()
+	m.mostParts = 10
+	m.before = func(n int) error {
+		if n == 3 { // the first two only try the limits of the cluster
+			return kverr.ErrTimeout
+		}
+		return nil
+	}
+	r, err := restore(t, withLeader{m}, written(t, source, client.Range{}))
+	if err != nil || r.Put != 100 || r.Unknown != 0 || !maps.Equal(m.values(), source.values()) {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

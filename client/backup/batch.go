@@ -50,7 +50,7 @@ func (a *apply) execute(ctx context.Context, b *batch) (isFinished bool) {
 		if unsure {
 			a.doubt(b.changes)
 		}
-		isTooLarge := isOneOf(err, tooLarge) && !unsure
+		isTooLarge := isOneOf(err, tooLarge) // an earlier attempt does no harm: the parts have the same conditions
 		switch {
 		case err == nil && r.Succeeded:
 			a.record(settled{header: r.Header, wasWritten: countWrites(b.changes) > 0, done: b.all()})

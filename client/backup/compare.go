@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"time"
 
@@ -31,6 +32,8 @@ const (
 	Missing
 	// Overwritten: somebody has written the key after the changes that the plan takes back, so the key is left alone.
 	Overwritten
+	// Denied: the key of an undo or a move needs the lease of another user, and the caller is no admin.
+	Denied
 )
 
 // Difference is the comparison of one key.
@@ -171,9 +174,15 @@ func (c change) keys() []string {
 	return []string{c.Key, c.source.taken}
 }
 
+// holder returns the key that has, or has had, the lease of the source.
+func (c change) holder() string { return cmp.Or(c.source.taken, c.Key) }
+
 // changeOf decides what the plan does with a key.
 func (p *Plan) changeOf(each pair) change {
 	c := change{Key: each.key, source: each.source, target: each.target()}
+	if p.isUndo {
+		c.target = c.target.ForUndo()
+	}
 	if each.found != nil {
 		c.ModRevision, c.Prev, c.PrevLease = each.found.ModRevision, each.found.Value, each.found.Lease
 	}
@@ -197,6 +206,9 @@ func (p *Plan) decide(c *change) {
 		c.Kind = Leased
 	case leaserule.Report:
 		c.Kind = Missing
+		if c.source.state == leaserule.OthersLease {
+			c.Kind = Denied
+		}
 	case leaserule.PutPlain:
 		c.Value = c.source.value
 	case leaserule.KeepLease:

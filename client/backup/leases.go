@@ -32,12 +32,16 @@ func clockOffset(ctx context.Context, st Store, member string) time.Duration {
 type leaseFinder struct {
 	client *client.Client // nil if the Store is not that of a client
 	offset func() time.Duration
+	// keepsOwners: a key must stay with a lease that lives. Otherwise a key that may not have the lease of another user
+	// gets the time which that lease has left.
+	keepsOwners bool
 }
 
 func newLeaseFinder(ctx context.Context, st Store) leaseFinder {
 	c, _ := st.(clientStore)
 	ctx = context.WithoutCancel(ctx) // Apply may be the first to need the clock
-	return leaseFinder{c.Client, sync.OnceValue(func() time.Duration { return clockOffset(ctx, st, "") })}
+	offset := sync.OnceValue(func() time.Duration { return clockOffset(ctx, st, "") })
+	return leaseFinder{client: c.Client, offset: offset}
 }
 
 // expiryOf returns when a version that was put with a TTL expires without a renewal, by the clock of this process.
@@ -82,6 +86,8 @@ func (f leaseFinder) verify(ctx context.Context, sources []*source) error {
 				switch {
 				case isAnother, errors.Is(err, client.ErrLeaseNotFound):
 					s.state = s.ifEnded
+				case errors.Is(err, client.ErrPermissionDenied) && f.keepsOwners:
+					s.state = leaserule.OthersLease
 				case errors.Is(err, client.ErrPermissionDenied):
 					s.state, s.expires = leaserule.HasTimeLeft, began.Add(l.Remaining)
 				case err != nil:

@@ -19,11 +19,12 @@ type Plan struct {
 	Keys client.Range
 	// Present has the revision of the cluster with which the source was compared.
 	Present client.Header
-	// Put, Delete, Same, Leased, Missing and Overwritten are the numbers of keys of each Kind.
-	Put, Delete, Same, Leased, Missing, Overwritten uint64
-	// MissingKeys are the first of the Missing keys. OverwrittenBy has the last change of the first Overwritten ones.
-	MissingKeys   []string
-	OverwrittenBy []client.Change
+	// Put, Delete, Same, Leased, Missing, Overwritten and Denied are the numbers of keys of each Kind.
+	Put, Delete, Same, Leased, Missing, Overwritten, Denied uint64
+	// MissingKeys and DeniedKeys are the first keys of their Kind. OverwrittenBy has the last change of the first
+	// Overwritten ones.
+	MissingKeys, DeniedKeys []string
+	OverwrittenBy           []client.Change
 	// Added is how many of the keys to put are not in the cluster, and AddedLeased how many of those get a lease.
 	Added, AddedLeased uint64
 	// Count is the number of keys that the source has in that range, and Expired how many of them have expired.
@@ -45,12 +46,12 @@ type Plan struct {
 	prunes bool // the plan deletes keys that the source lacks
 	// clears: the plan would also have deleted or moved a key that another client creates in its range.
 	clears bool
-	// isPartial: the source has only some keys of the range.
-	isPartial bool
-	unread    []string // sorted; see Record.Unread
-	leases    leaseFinder
-	atomic    bool
-	spool     spool // the changes, and the first keys that are the Same; see entryOf
+	// isUndo: the plan takes back some changes, whatever leases they have given their keys.
+	isUndo bool
+	unread []string // sorted; see Record.Unread
+	leases leaseFinder
+	atomic bool
+	spool  spool // the changes, and the first keys that are the Same; see entryOf
 	sizes
 }
 
@@ -93,7 +94,7 @@ func (p *Plan) compare(ctx context.Context, st Store, all iter.Seq2[pair, error]
 			_ = p.Close() // the first error says why
 			return err
 		}
-		if each.state != leaserule.Lacking || (p.prunes && each.found != nil) {
+		if each.state != leaserule.Lacking || (p.prunes && each.found != nil) || p.isUndo {
 			p.add(p.changeOf(each), each.overwrite)
 		}
 		compared++
@@ -108,24 +109,27 @@ func (p *Plan) compare(ctx context.Context, st Store, all iter.Seq2[pair, error]
 // add counts a compared key, and keeps what Apply needs of it. overwrite is that of its pair.
 func (p *Plan) add(c change, overwrite *client.Change) {
 	state := c.source.stateNow()
-	if state != leaserule.Lacking && state != leaserule.Uncreated {
+	if state != leaserule.Lacking {
 		p.Count++
 	}
 	if state == leaserule.Expired && c.Kind != Put && c.Kind != Same {
 		p.Expired++
 	}
 	switch {
-	case overwrite != nil && c.needsWrite():
+	case overwrite != nil && (c.needsWrite() || c.Kind == Missing || c.Kind == Denied):
 		if p.Overwritten++; p.Overwritten <= mostNamed {
 			p.OverwrittenBy = append(p.OverwrittenBy, *overwrite)
 		}
-	case c.Kind == Expired && state == leaserule.Uncreated:
+	case c.Kind == Expired && state == leaserule.Lacking:
 		p.Same++
 	case c.Kind == Leased:
 		p.Leased++
 	case c.Kind == Missing:
 		p.Missing++
 		p.MissingKeys = appendNamed(p.MissingKeys, c.Key)
+	case c.Kind == Denied:
+		p.Denied++
+		p.DeniedKeys = appendNamed(p.DeniedKeys, c.holder())
 	case c.Kind == Same && !c.needsWrite():
 		if p.Same++; p.Same <= defaultTxnOps { // AllOrNothing makes it a condition
 			p.spool.add(entryOf(c, false))

@@ -28,6 +28,9 @@ type Result struct {
 	// Missing and MissingKeys are those of the plan, and the keys whose lease has ended since without a known expiry.
 	Missing     uint64
 	MissingKeys []string
+	// Denied and DeniedKeys are those of the plan.
+	Denied     uint64
+	DeniedKeys []string
 	// Unknown is the number of keys in transactions with an unknown outcome. It is 0 without an
 	// error.
 	Unknown uint64
@@ -61,6 +64,8 @@ func (r Result) incomplete() error {
 		return fmt.Errorf("%w: another client has changed %.100q", ErrIncomplete, r.Named[0])
 	case r.Missing > 0:
 		return fmt.Errorf("%w: the expiry of %.100q is not known", ErrIncomplete, r.MissingKeys[0])
+	case r.Denied > 0:
+		return fmt.Errorf("%w: the lease of %.100q is another user's", ErrIncomplete, r.DeniedKeys[0])
 	}
 	return nil
 }

@@ -30,9 +30,9 @@ func NewRevertPlan(
 	return p, nil
 }
 
-// NewUserRevertPlan is NewRevertPlan for the changes of one user. Each key goes back to its version before that user's
-// last run of changes, and a key that the user has created is deleted, even if it has a lease. A key that somebody else
-// has written afterwards is Overwritten, unless it has that version's value already.
+// NewUserRevertPlan undoes each revision of one user after a revision, the newest first, for the keys of a range. See
+// NewUndoPlan for the rule. A key is Overwritten if none of that user's changes to it can be undone. Errors: those of
+// client.Differences.
 func NewUserRevertPlan(
 	ctx context.Context, c *client.Client, keys client.Range, revision uint64, user string, progress func(keys uint64),
 ) (*Plan, error) {
@@ -43,8 +43,8 @@ func NewUserRevertPlan(
 	if err != nil {
 		return nil, err
 	}
-	p := newPlan(ctx, Of(c))
-	p.Keys, p.isPartial = keys, true
+	p := newUndo(ctx, Of(c))
+	p.Keys = keys
 	if err := p.takeBack(ctx, c, since, revision, nil, progress); err != nil {
 		return nil, err
 	}
@@ -55,15 +55,19 @@ func NewUserRevertPlan(
 // elections.
 var ErrNothingToUndo = errors.New("the revision has only ended leases or changed locks")
 
-// NewUndoPlan is NewUserRevertPlan for the changes of one revision. Its Keys reach from the first to the last of them.
-// It is AllOrNothing, so it fails if a key is Overwritten. Errors: ErrNothingToUndo, and those of client.DifferencesOf.
+// NewUndoPlan returns each key of a revision to its state before that revision, or deletes it if that state has
+// expired. A key that was written later is Overwritten, unless it is back already, or is again as the revision left it
+// and its last writer is the caller or the author of the revision. Locks are spared.
+//
+// The Keys of the plan reach from the first to the last key of the revision. The plan is AllOrNothing, so it fails if a
+// key is Overwritten. Errors: ErrNothingToUndo, and those of client.DifferencesOf.
 func NewUndoPlan(ctx context.Context, c *client.Client, revision uint64, progress func(keys uint64)) (*Plan, error) {
 	changed, err := c.DifferencesOf(ctx, revision)
 	if err != nil {
 		return nil, err
 	}
-	p, hasData := newPlan(ctx, Of(c)), false
-	p.isPartial, p.AllOrNothing = true, true
+	p, hasData := newUndo(ctx, Of(c)), false
+	p.AllOrNothing = true
 	see := func(d client.Difference) {
 		made := d.Selected
 		p.Keys = client.Range{From: cmp.Or(p.Keys.From, made.KV.Key), To: made.KV.Key + "\x00"}
@@ -91,6 +95,13 @@ func UndoIsAtomic(ctx context.Context, c *client.Client, revision uint64, key st
 	p := &Plan{Put: changed.Count, conditions: int(changed.Count)}
 	p.txnBytes, p.shortestKey = int(2*changed.KeyBytes+changed.ValueBytes+changed.Count*encodingBytes), key
 	return changed.Count > 0 && p.fitsTxn(ctx, Of(c))
+}
+
+// newUndo returns a plan that takes back some changes.
+func newUndo(ctx context.Context, st Store) *Plan {
+	p := newPlan(ctx, st)
+	p.isUndo, p.leases.keepsOwners = true, true
+	return p
 }
 
 // takeBack adds the changes that take some differences back to their versions at a revision or later. see, unless it is
@@ -127,10 +138,7 @@ func hasEndedLease(c client.Change) bool { return c.LeaseEnded || c.KV.ModifiedB
 // pastSource returns a key as it was before a difference.
 func (p *Plan) pastSource(d client.Difference) source {
 	old, detached := d.Before, d.Detached
-	switch {
-	case old == nil && p.isPartial:
-		return source{key: d.Last.KV.Key, state: leaserule.Uncreated}
-	case old == nil:
+	if old == nil {
 		return source{key: d.Last.KV.Key}
 	}
 	s := source{key: old.Key, value: old.Value, lease: old.Lease, origin: old.ModRevision}
@@ -147,6 +155,8 @@ func (p *Plan) pastSource(d client.Difference) source {
 		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.ExpiryUnknown
 	case detached != nil && detached.KV.ModifiedAt.Sub(old.ModifiedAt) > old.TTL: // somebody may have renewed it
 		s.state, s.ifEnded = leaserule.LeaseLives, leaserule.ExpiryUnknown
+	case d.LeaseLives: // another key has kept it alive, as after a move
+		s.state, s.ifEnded, s.expires = leaserule.LeaseLives, leaserule.HasTimeLeft, p.leases.expiryOf(*old)
 	default:
 		s.state, s.expires = leaserule.HasTimeLeft, p.leases.expiryOf(*old)
 	}

@@ -21,7 +21,8 @@ type Transfer struct {
 // NewTransferPlan compares the source and the target of a transfer at one revision. Each Difference of the plan names a
 // target key: Put if it is to be written, and Delete if it has the value and the lease of its source, which a move then
 // only deletes. Other keys of the target are not touched. Backup has the number and the range of the source keys. The plan
-// overwrites Put-Added keys; it is for the caller to refuse that.
+// overwrites Put-Added keys; it is for the caller to refuse that. A move leaves out a key with the lease of another
+// user, unless the caller is an admin; see Denied.
 //
 // Apply overwrites or deletes no key that has changed since it was read. If a source key changes, a move takes its new
 // value. After a move, Result.Changed counts the keys that the source still has.
@@ -59,10 +60,15 @@ func NewTransferPlan(ctx context.Context, st Store, t Transfer, progress func(ke
 			}
 		}
 	}
-	if err := p.compare(ctx, st, pairUp(wanted, targets), progress); err != nil {
+	all := pairUp(wanted, targets)
+	if t.Move { // its source would be gone, and with it the key that the owner of the lease keeps alive
+		p.leases.keepsOwners = true
+		all = p.leases.verified(ctx, all)
+	}
+	if err := p.compare(ctx, st, all, progress); err != nil {
 		return nil, err
 	}
-	p.Backup.Keys, p.Backup.Count = p.Keys, p.Changes()+p.Same
+	p.Backup.Keys, p.Backup.Count = p.Keys, p.Changes()+p.Same+p.Denied
 	return p, nil
 }
 

@@ -233,7 +233,7 @@ func (g *archiveRig) checkRange(v *View, r Range, revision uint64) {
 		}
 	}
 	same := slices.DeleteFunc(got, func(it *Item) bool { return changed[it.Key] })
-	found, unchanged, err := v.Differences(r, revision, later, "")
+	found, unchanged, err := v.Differences(r, revision, later, "", Undoer{})
 	if err != nil || len(found) != len(changed) || unchanged != len(same) {
 		g.t.Fatalf("%q from %d to %d: %d differences and %d other keys, want %d and %d: %v",
 			r, revision, later, len(found), unchanged, len(changed), len(same), err)
@@ -252,7 +252,7 @@ func (g *archiveRig) checkRevision(v *View, revision uint64, lost []Change) {
 		return
 	}
 	g.expect(fmt.Sprint("revision ", revision), got, want)
-	found, _ := v.DifferencesOf(revision, 0)
+	found, _ := v.DifferencesOf(revision, 0, Undoer{})
 	for i, c := range want {
 		since := g.after(KeyRange(c.Item.Key), revision-1)
 		if !sameItem(found[i].Before, c.Prev) || !sameItem(found[i].Last, since[len(since)-1].Item) {

@@ -49,8 +49,8 @@ func readPast(m *Machine) {
 	defer v.Release()
 	for c := range v.archive.changesFrom(Range{}, 0) {
 		r := KeyRange(c.Item.Key)
-		_, _, _ = v.Differences(r, v.Reach(r), 0, "")
-		_, _ = v.DifferencesOf(c.Item.ModRevision, 0)
+		_, _, _ = v.Differences(r, v.Reach(r), 0, "", Undoer{})
+		_, _ = v.DifferencesOf(c.Item.ModRevision, 0, Undoer{})
 		v.History([]byte(c.Item.Key), func(Change) bool { return true })
 		v.SpanOf(c.Item.time, c.Item.time)
 	}

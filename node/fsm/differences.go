@@ -9,34 +9,43 @@ import (
 
 // Difference is a key that has changed between two revisions. Its fields are those of kvv1.Difference.
 type Difference struct {
-	Before, Last, Detached, Selected *Item
-	WasPermanent, Overwritten        bool
+	Before, Last, Detached, Selected      *Item
+	WasPermanent, Overwritten, LeaseLives bool
 }
 
-// add takes the next change of the key. The first one must be selected.
-func (d *Difference) add(c Change, isSelected bool) {
-	if isSelected && (d.Last == nil || d.Overwritten) { // a run of selected changes begins
-		*d = Difference{Before: c.Prev, WasPermanent: c.Prev != nil && c.Prev.Lease == 0}
+// differenceOf returns the difference that some changes of a key have made, with all of them selected.
+func (v *View) differenceOf(changes []Change) Difference {
+	last := changes[len(changes)-1].Item
+	d := Difference{Before: changes[0].Prev, Last: last, Selected: last}
+	d.WasPermanent = d.Before != nil && d.Before.Lease == 0
+	d.LeaseLives = d.Before != nil && v.hasLeaseOf(d.Before)
+	for _, c := range changes {
+		if d.Detached == nil && d.Before != nil && d.Before.Lease != 0 && c.Item.Lease != d.Before.Lease {
+			d.Detached = c.Item
+		}
+		if !c.Item.Deleted() && c.Item.Lease == 0 {
+			d.WasPermanent = true
+		}
 	}
-	d.Last = c.Item
-	if isSelected {
-		d.Selected = c.Item
-	} else if !c.Item.facts().leaseEnded && c.Item.Author() != byLease { // below version 6, only the author tells
-		d.Overwritten = true
+	return d
+}
+
+// hasLeaseOf reports whether the lease of a version exists now, which may be later than the view.
+func (v *View) hasLeaseOf(it *Item) bool {
+	if it.Lease == 0 {
+		return false
 	}
-	if d.Detached == nil && d.Before != nil && d.Before.Lease != 0 && c.Item.Lease != d.Before.Lease {
-		d.Detached = c.Item
-	}
-	if !c.Item.Deleted() && c.Item.Lease == 0 {
-		d.WasPermanent = true
-	}
+	v.machine.mu.RLock()
+	defer v.machine.mu.RUnlock()
+	l := v.state.leases.get(it.Lease)
+	return l != nil && l.grantedAfter < it.ModRevision // a later lease may have the same ID
 }
 
 // Message returns the difference as clients see it.
 func (d Difference) Message() *kvv1.Difference {
 	m := &kvv1.Difference{
 		Before: d.Before.Message(false), Last: Change{Item: d.Last}.Message(false),
-		WasPermanent: d.WasPermanent, Overwritten: d.Overwritten,
+		WasPermanent: d.WasPermanent, Overwritten: d.Overwritten, LeaseLives: d.LeaseLives,
 	}
 	if d.Detached != nil {
 		m.Detached = Change{Item: d.Detached}.Message(true)
@@ -60,12 +69,12 @@ func (d Difference) MessageSize() int {
 func (it *Item) Author() string { return it.facts().author }
 
 // Differences returns the keys of a range that have changed after one revision, up to another or, for 0, up to that of
-// the view. They are in their order. Unless author is "", only the changes of that author are selected. Otherwise it
-// also returns how many other keys the range has.
+// the view. They are in their order. Unless author is "", only the changes of that author are selected, for an
+// undoer. Otherwise it also returns how many other keys the range has.
 //
 // It visits the changes since the earlier revision, and no other key. Errors: ErrCompacted, ErrFutureRevision.
 func (v *View) Differences(
-	r Range, after, revision uint64, author string,
+	r Range, after, revision uint64, author string, by Undoer,
 ) (found []Difference, unchanged int, _ error) {
 	revision, err := v.readableIn(r, revision)
 	if err != nil {
@@ -75,19 +84,22 @@ func (v *View) Differences(
 	if err != nil {
 		return nil, 0, err
 	}
-	position := make(map[string]int) // in found
+	isSelected := func(it *Item) bool { return author == "" || it.Author() == author }
+	byKey := make(map[string][]Change)
 	for c := range changes {
 		if c.Item.ModRevision > revision {
 			break
 		}
-		i, isSeen := position[c.Item.Key]
-		isSelected := author == "" || c.Item.Author() == author
-		if !isSeen && isSelected {
-			i, isSeen, position[c.Item.Key] = len(found), true, len(found)
-			found = append(found, Difference{})
+		if earlier := byKey[c.Item.Key]; earlier != nil || isSelected(c.Item) {
+			byKey[c.Item.Key] = append(earlier, c)
 		}
-		if isSeen {
-			found[i].add(c, isSelected)
+	}
+	found = make([]Difference, 0, len(byKey))
+	for _, ofKey := range byKey {
+		if author == "" {
+			found = append(found, v.differenceOf(ofKey))
+		} else {
+			found = append(found, undoing{by, v, isSelected, ofKey}.difference())
 		}
 	}
 	sortByKey(found)
@@ -105,7 +117,7 @@ func (v *View) Differences(
 
 // DifferencesOf is Differences for the keys that one revision has changed. It selects the changes of that revision. Of
 // the history, it visits only them and the later versions of their keys. Errors: those of ChangesOf.
-func (v *View) DifferencesOf(selected, revision uint64) ([]Difference, error) {
+func (v *View) DifferencesOf(selected, revision uint64, by Undoer) ([]Difference, error) {
 	if revision > v.revision {
 		return nil, ErrFutureRevision
 	}
@@ -122,6 +134,7 @@ func (v *View) DifferencesOf(selected, revision uint64) ([]Difference, error) {
 			archived[c.Item.Key] = append(archived[c.Item.Key], c)
 		}
 	}
+	isSelected := func(it *Item) bool { return it.ModRevision == selected }
 	for i, first := range changes {
 		var recent []Change
 		v.inHistory([]byte(first.Item.Key), func(c Change) bool {
@@ -129,12 +142,13 @@ func (v *View) DifferencesOf(selected, revision uint64) ([]Difference, error) {
 			return c.Item.ModRevision > selected
 		})
 		slices.Reverse(recent)
-		found[i].add(first, true)
+		ofKey := []Change{first}
 		for _, c := range append(archived[first.Item.Key], recent...) {
 			if c.Item.ModRevision > selected && (revision == 0 || c.Item.ModRevision <= revision) {
-				found[i].add(c, false)
+				ofKey = append(ofKey, c)
 			}
 		}
+		found[i] = undoing{by, v, isSelected, ofKey}.difference()
 	}
 	sortByKey(found)
 	return found, nil

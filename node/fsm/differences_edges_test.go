@@ -15,10 +15,10 @@ func TestDifferencesAtTheEdges(t *testing.T) {
 	at(t, m, 2, expiry, raiseTo(kvv1.Version6))
 	v := m.View()
 	defer v.Release()
-	if _, err := v.DifferencesOf(2, 1000); !errors.Is(err, ErrFutureRevision) {
+	if _, err := v.DifferencesOf(2, 1000, Undoer{}); !errors.Is(err, ErrFutureRevision) {
 		t.Errorf("up to a future revision: %v", err)
 	}
-	if found, _ := v.DifferencesOf(2, 0); found[0].Overwritten {
+	if found, _ := v.DifferencesOf(2, 0, Undoer{}); found[0].Overwritten {
 		t.Error("an expiry before cluster version 6 counts as a write")
 	}
 }

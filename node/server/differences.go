@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -54,14 +55,18 @@ func (s *KV) differences(
 	view := s.Machine.View()
 	defer view.Release()
 	keys, unchanged := keysOf(req.GetRange()), 0
+	caller, by := auth.CallerOf(ctx), fsm.Undoer{Now: time.Now()}
+	if s.gate.Guard != nil {
+		by.Author = view.AuthorOf(caller.ID())
+	}
 	var found []fsm.Difference
 	if req.GetNextOnly() {
-		if err := mayUndo(auth.CallerOf(ctx), view, req.GetAfter()+1); err != nil {
+		if err := mayUndo(caller, view, req.GetAfter()+1); err != nil {
 			return nil, nil, err
 		}
-		found, err = view.DifferencesOf(req.GetAfter()+1, req.GetRevision())
+		found, err = view.DifferencesOf(req.GetAfter()+1, req.GetRevision(), by)
 	} else {
-		found, unchanged, err = view.Differences(keys, req.GetAfter(), req.GetRevision(), req.GetAuthor())
+		found, unchanged, err = view.Differences(keys, req.GetAfter(), req.GetRevision(), req.GetAuthor(), by)
 	}
 	if err != nil {
 		return nil, nil, StateError(s.Machine, err)

@@ -11,8 +11,6 @@ type Source uint8
 const (
 	// Lacking: the source does not have the key.
 	Lacking Source = iota
-	// Uncreated: the key did not exist before a change that the user wants to take back. So it is not spared.
-	Uncreated
 	// Expired: the lease of the key has run out or was revoked, so the key is rightly absent.
 	Expired
 	// Plain: the key has no lease.
@@ -23,6 +21,8 @@ const (
 	HasTimeLeft
 	// ExpiryUnknown: the lease of the key is gone, and nobody knows whether the key would have expired by now.
 	ExpiryUnknown
+	// OthersLease: the lease of the key is another user's, and the key must not get any other.
+	OthersLease
 	// SourceLock: the key belongs to a lock or an election.
 	SourceLock
 )
@@ -77,17 +77,26 @@ const (
 var actions = [...][TargetLock + 1]Action{
 	//              Absent, Permanent, SameLease, OtherTTL, OtherGranted, TargetLock
 	Lacking:       {Nothing, Delete, Spare, Spare, Spare, Spare},
-	Uncreated:     {Nothing, Delete, Delete, Delete, Delete, Spare},
 	Expired:       {Nothing, Delete, KeepLease, Spare, Spare, Spare},
 	Plain:         {PutPlain, PutPlain, PutPlain, PutPlain, PutPlain, Spare},
 	LeaseLives:    {Rejoin, Rejoin, KeepLease, Rejoin, KeepLease, Spare},
 	HasTimeLeft:   {PutForTimeLeft, PutForTimeLeft, KeepLease, PutForTimeLeft, KeepLease, Spare},
 	ExpiryUnknown: {Report, Report, KeepLease, Report, Spare, Spare},
+	OthersLease:   {Report, Report, KeepLease, Report, Report, Spare},
 	SourceLock:    {Spare, Spare, Spare, Spare, Spare, Spare},
 }
 
 // Decide returns what becomes of a key.
 func Decide(s Source, t Target) Action { return actions[s][t] }
+
+// ForUndo returns the state that counts for an undo. Another lease is then the work of the change that is undone, so it
+// gives the key no protection.
+func (t Target) ForUndo() Target {
+	if t == OtherTTL || t == OtherGranted {
+		return Permanent
+	}
+	return t
+}
 
 // TargetOf returns the state of a key that exists and is no lock. lease is its lease, and sourceLease the one that it
 // has in the source; each may be 0.

@@ -445,8 +445,10 @@ type DifferencesRequest struct {
 	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
 	// The later revision; 0 for the newest.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The next two fields select some of the changes. The answer then has only the keys with a selected change, and their
-	// earlier revision is the one before their last run of such changes. The end of a lease does not interrupt a run.
+	// The next two fields select some of the changes, in order to undo them. The answer then has only the keys with a
+	// selected change. The member goes through a key's selected changes, newest first, and skips those that conflict with
+	// a later write; see Difference.overwritten. The key's earlier revision is the one before the oldest change that is
+	// left.
 	//
 	// Select the changes of this author. Fails with NOT_SECURED in an open cluster.
 	Author string `protobuf:"bytes,4,opt,name=author,proto3" json:"author,omitempty"`
@@ -631,8 +633,12 @@ type Difference struct {
 	WasPermanent bool `protobuf:"varint,4,opt,name=was_permanent,json=wasPermanent,proto3" json:"was_permanent,omitempty"`
 	// The last selected change, if others have followed it.
 	Selected *Change `protobuf:"bytes,5,opt,name=selected,proto3" json:"selected,omitempty"`
-	// One of those others is not the end of a lease.
-	Overwritten   bool `protobuf:"varint,6,opt,name=overwritten,proto3" json:"overwritten,omitempty"`
+	// No selected change can be undone, because of a later write. A later write is no conflict if the key again has the
+	// value and the lease that the change gave it, and its last writer is the caller or the author of the change. Nor is
+	// the end of a lease. If this is set, before is what the key would return to without the later writes.
+	Overwritten bool `protobuf:"varint,6,opt,name=overwritten,proto3" json:"overwritten,omitempty"`
+	// The lease of before still exists. Members before 0.13.0 do not tell.
+	LeaseLives    bool `protobuf:"varint,7,opt,name=lease_lives,json=leaseLives,proto3" json:"lease_lives,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -705,6 +711,13 @@ func (x *Difference) GetSelected() *Change {
 func (x *Difference) GetOverwritten() bool {
 	if x != nil {
 		return x.Overwritten
+	}
+	return false
+}
+
+func (x *Difference) GetLeaseLives() bool {
+	if x != nil {
+		return x.LeaseLives
 	}
 	return false
 }
@@ -1083,7 +1096,7 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\tkey_bytes\x18\x05 \x01(\x04R\bkeyBytes\x12\x1f\n" +
 	"\vvalue_bytes\x18\x06 \x01(\x04R\n" +
 	"valueBytes\x12\x1c\n" +
-	"\tunchanged\x18\x03 \x01(\x04R\tunchanged\"\xf5\x01\n" +
+	"\tunchanged\x18\x03 \x01(\x04R\tunchanged\"\x96\x02\n" +
 	"\n" +
 	"Difference\x12'\n" +
 	"\x06before\x18\x01 \x01(\v2\x0f.kv.v1.KeyValueR\x06before\x12!\n" +
@@ -1091,7 +1104,9 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\bdetached\x18\x03 \x01(\v2\r.kv.v1.ChangeR\bdetached\x12#\n" +
 	"\rwas_permanent\x18\x04 \x01(\bR\fwasPermanent\x12)\n" +
 	"\bselected\x18\x05 \x01(\v2\r.kv.v1.ChangeR\bselected\x12 \n" +
-	"\voverwritten\x18\x06 \x01(\bR\voverwritten\"E\n" +
+	"\voverwritten\x18\x06 \x01(\bR\voverwritten\x12\x1f\n" +
+	"\vlease_lives\x18\a \x01(\bR\n" +
+	"leaseLives\"E\n" +
 	"\x11RevisionAtRequest\x12\x14\n" +
 	"\x04time\x18\x01 \x01(\x10H\x00R\x04time\x12\x12\n" +
 	"\x03ago\x18\x02 \x01(\x03H\x00R\x03agoB\x06\n" +

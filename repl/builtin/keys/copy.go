@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -76,7 +77,7 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	if plan.Backup.Count == 0 {
 		return nil, notFound(ctx, env, t.From, t.Prefix)
 	}
-	if err := t.refuseOverwriting(plan); err != nil && !t.flags.dryRun {
+	if err := cmp.Or(refuseDenied(plan), t.refuseOverwriting(plan)); err != nil && !t.flags.dryRun {
 		_ = plan.Close() // an error concerns a temporary file that was deleted already
 		return nil, err
 	}
@@ -146,6 +147,14 @@ func (t transferring) checkSeparator() error {
 			syntax.Quote(to), command.PasteWord(to+path.Base(from)))
 	}
 	return nil
+}
+
+// refuseDenied returns an error if a move would take a key from the lease of another user.
+func refuseDenied(p *backup.Plan) error {
+	if p.Denied == 0 {
+		return nil
+	}
+	return kverr.Advise(client.ErrPermissionDenied.Withf("%s", describeDenied(p.Denied, p.DeniedKeys)), askOwner)
 }
 
 // refuseOverwriting returns an error if the plan overwrites a key without -force.

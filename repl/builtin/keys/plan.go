@@ -273,6 +273,10 @@ func (r *planRun) leftOut(ctx context.Context, result backup.Result) (advice str
 			ways = append(ways, howToPutAgain(ctx, r.env, result.MissingKeys[0], p.Backup.Revision))
 		}
 	}
+	if result.Denied > 0 {
+		problems = append(problems, describeDenied(result.Denied, result.DeniedKeys))
+		ways = append(ways, askOwner)
+	}
 	if r.rescue.isSaved() {
 		ways = append(ways, "The source stays saved in "+r.rescue.file+".")
 	}
@@ -283,6 +287,13 @@ func describeMissing(count uint64, first []string) string {
 	return fmt.Sprintf("%s cannot come back, because the lease has ended and the expiry is not known: %s",
 		words.Count(count, "key"), someKeys(first, count))
 }
+
+func describeDenied(count uint64, first []string) string {
+	return fmt.Sprintf("%s would lose the lease of another user: %s", words.Count(count, "key"), someKeys(first, count))
+}
+
+// askOwner is the advice for describeDenied.
+const askOwner = "Only the owner of a lease, or an admin, can attach a key to it."
 
 // longKey is the length at which a key is cut in a sentence, so that it fits on a row.
 const longKey = 60
@@ -324,6 +335,9 @@ func describeLeftOut(p *backup.Plan) string {
 	}
 	if p.Missing > 0 {
 		sentences = append(sentences, describeMissing(p.Missing, p.MissingKeys)+".")
+	}
+	if p.Denied > 0 {
+		sentences = append(sentences, describeDenied(p.Denied, p.DeniedKeys)+".")
 	}
 	return strings.Join(sentences, " ")
 }

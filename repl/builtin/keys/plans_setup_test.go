@@ -163,8 +163,8 @@ type planCommand struct {
 	source string
 	// line is called once the source is written, and before the accident. It returns the command.
 	line func(s *shop, revision uint64) string
-	// prunes: it deletes the keys that the source lacks. deletesLeased: also those with a lease.
-	prunes, deletesLeased bool
+	// prunes: it deletes the keys that the source lacks. undoes: it follows the rule of `undo`.
+	prunes, undoes bool
 	// onlyPlain: its source cannot have a lease.
 	onlyPlain bool
 	// allOrNothing: as one transaction, it changes nothing if another client writes one of its keys.
@@ -184,10 +184,10 @@ var planCommands = []planCommand{
 	{name: "revert", prunes: true, line: func(_ *shop, revision uint64) string {
 		return fmt.Sprint("revert p/ -prefix ", revision)
 	}},
-	{name: "revert -by", prunes: true, deletesLeased: true, line: func(_ *shop, revision uint64) string {
+	{name: "revert -by", prunes: true, undoes: true, line: func(_ *shop, revision uint64) string {
 		return fmt.Sprint("revert p/ -prefix -by deploy ", revision)
 	}},
-	{name: "undo", prunes: true, deletesLeased: true, allOrNothing: true, line: func(_ *shop, revision uint64) string {
+	{name: "undo", prunes: true, undoes: true, allOrNothing: true, line: func(_ *shop, revision uint64) string {
 		return fmt.Sprint("undo ", revision+1)
 	}},
 	{name: "copy", source: "s/", allOrNothing: true,

@@ -43,6 +43,9 @@ func (s *shop) revision() uint64 { return orPanic(s.admin.Get(s.t.Context(), "an
 // and the lease 1, and the store has the value new and the lease 2.
 func afterPlan(c planCommand, source, store string) string {
 	present := map[string]string{"plain": "new", "ttl": "new 2m", "granted": "new lease 2"}[store]
+	if c.undoes && store != "absent" { // a lease that the accident has given to a key does not protect it
+		store = "plain"
+	}
 	switch {
 	case source == "plain":
 		return "old"
@@ -52,7 +55,7 @@ func afterPlan(c planCommand, source, store string) string {
 		return "old 60m"
 	case source == "granted":
 		return "old lease 1"
-	case c.prunes && store == "plain", c.deletesLeased && source == "absent":
+	case c.prunes && store == "plain":
 		return ""
 	}
 	return present

@@ -110,7 +110,7 @@ func (r review) preview[T interface{ divergences() []divergence }](
 // verdict returns the negative answer of -dry-run, or nil.
 func (r review) verdict() error {
 	switch p := r.plan; {
-	case p.Missing+p.Overwritten > 0:
+	case p.Missing+p.Overwritten+p.Denied > 0:
 		return &print.VerdictError{Text: describeLeftOut(p)}
 	case r.exitCode && p.Changes() > 0:
 		return &print.VerdictError{Text: words.Count(p.Changes(), "key") + " would change."}

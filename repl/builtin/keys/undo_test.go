@@ -153,14 +153,14 @@ func TestUndoDoesNotTakeARenewedKeyForExpired(t *testing.T) {
 	})
 }
 
-func TestKeyWithTheLeaseOfAnotherUserGetsItsTimeLeft(t *testing.T) {
+func TestCopyOfAKeyWithTheLeaseOfAnotherUserGetsItsTimeLeft(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		grants := client.Grants{Read: []string{"p/"}, Write: []string{"p/"}}
 		must(t, s.shellOf(s.user("ann", grants)), "put p/a/ttl v -ttl 5m; put p/a/plain v")
 		time.Sleep(2 * time.Minute)
 		bob := s.shellOf(s.user("bob", grants))
-		must(t, bob, "copy p/a/ p/b/ -prefix; move p/a/ p/c/ -prefix")
-		want := map[string]string{"b/ttl": "v 3m", "b/plain": "v", "c/ttl": "v 3m", "c/plain": "v"}
+		must(t, bob, "copy p/a/ p/b/ -prefix")
+		want := map[string]string{"b/ttl": "v 3m", "b/plain": "v", "a/ttl": "v 3m", "a/plain": "v"}
 		s.expect("p/", want, "afterwards")
 		if code, output := run(t, bob, "copy p/b/ q/ -prefix"); code == print.ExitOK {
 			t.Errorf("a user without a grant has copied keys:\n%s", output)

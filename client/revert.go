@@ -17,6 +17,8 @@ type RevertResult struct {
 	Header
 	// KV is the key as it is now; nil if it does not exist.
 	KV *KeyValue
+	// Deleted: the revert has deleted the key. If KV is nil and this is false, nothing was written.
+	Deleted bool
 }
 
 // Revert gives a key the value that it had at a revision. If the key did not exist then, Revert deletes it. It takes
@@ -43,17 +45,20 @@ func (c *Client) Revert(ctx context.Context, key string, revision uint64) (Rever
 	case isQueued(then.KV) || isQueued(now.KV):
 		const text = "%.100q belongs to a lock or an election, and a revert would block it or take it from its holder"
 		return RevertResult{}, ErrInvalid.Withf(text, key)
-	case then.KV != nil && then.KV.Lease != 0: // members revert such a version only from cluster version 6
+	case then.KV == nil:
+		r, err := c.Delete(ctx, key)
+		return RevertResult{Header: r.Header, Deleted: r.Deleted > 0}, err
+	case then.KV.Lease != 0: // members revert such a version only from cluster version 6
 		return c.revertLeased(ctx, then, now.KV)
 	}
 	id := new(kvv1.RequestID)
 	resp, err := c.router.Invoke[kvv1.RevertResponse](ctx, route.Options{Kind: route.Write, ID: id},
 		kvv1.KV_Revert_FullMethodName, &kvv1.RevertRequest{Key: []byte(key), Revision: revision, RequestId: id})
-	if errors.Is(err, ErrCompacted) && then.KV != nil {
+	if errors.Is(err, ErrCompacted) {
 		r, err := c.Txn(ctx, putAndGet(*then.KV))
 		return revertedBy(r), err
 	}
-	return RevertResult{headerOf(resp.GetHeader()), maybeKeyValue(resp.GetKv())}, err
+	return RevertResult{Header: headerOf(resp.GetHeader()), KV: maybeKeyValue(resp.GetKv())}, err
 }
 
 func isQueued(kv *KeyValue) bool {
@@ -157,5 +162,5 @@ func revertedBy(r TxnResult) RevertResult {
 	if !r.Succeeded {
 		return RevertResult{}
 	}
-	return RevertResult{r.Header, r.Results[1].KV}
+	return RevertResult{Header: r.Header, KV: r.Results[1].KV}
 }

@@ -40,6 +40,8 @@ type Head struct {
 	StaleAt string
 	// Full: the backup also has the leases, the users and the limits of the cluster.
 	Full bool
+	// SavedPlan: the file is from Plan.Save. Only NewPlan and NewRangePlan can read its keys.
+	SavedPlan bool
 }
 
 // Summary describes a backup.

@@ -226,3 +226,28 @@ func TestWriterErrors(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A saved plan is either refused as damaged, or can be applied.
+func FuzzSavedPlan(f *testing.F) {
+	f.Add(`{"key":"a","value":"old","if_revision":2}` + "\n" + `{"key":"b","delete":true,"if_revision":3}`)
+	f.Add(`{"key":"a","value_base64":"/w==","lease":"7","expires":"2100-01-01T00:00:00Z","if_lease":"8"}`)
+	f.Add(`{"key":"b","value":""}` + "\n" + `{"key":"a","delete":true,"value":""}`)
+	f.Fuzz(func(t *testing.T, changes string) {
+		const frame = `{"kv_plan":1,"cluster_id":"id","revision":3}` + "\n%s\n" + `{"keys":%d}` + "\n"
+		file := fmt.Sprintf(frame, changes, strings.Count(changes, "\n")+1)
+		file += fmt.Sprintf(`{"sha256":"%x"}`+"\n", sha256.Sum256([]byte(file)))
+		m := newMemory()
+		m.set("a", "bad", 0)
+		m.set("b", "bad", 0)
+		m.set("later", "good", 0)
+		p, err := backup.NewPlan(t.Context(), m, strings.NewReader(file), nil)
+		if errors.Is(err, backup.ErrDamaged) {
+			return
+		}
+		defer must(p, err).Close()
+		r, err := p.Apply(t.Context(), m, nil)
+		if (err != nil && !errors.Is(err, backup.ErrIncomplete)) || r.Put+r.Delete+r.Expired != p.Changes() {
+			t.Errorf("%+v, %v", r, err)
+		}
+	})
+}

@@ -146,6 +146,9 @@ func inChunks[T any](all iter.Seq2[T, error], size func(T) int, complete func([]
 		var none T
 		bytes := 0
 		flush := func() (more bool) {
+			if len(held) == 0 {
+				return true
+			}
 			if err := complete(held); err != nil {
 				yield(none, err)
 				return false

@@ -214,7 +214,7 @@ func (r *Reader) readHead() error {
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return err
-	case !bytes.HasPrefix(line, []byte(magic)):
+	case !bytes.HasPrefix(line, []byte(magic)) && !bytes.HasPrefix(line, []byte(planMagic)):
 		return ErrNoBackup
 	case r.unended:
 		return r.damaged("is truncated")
@@ -222,12 +222,16 @@ func (r *Reader) readHead() error {
 	r.begun = true
 	var number struct {
 		Format uint64 `json:"kv_backup"`
+		Plan   uint64 `json:"kv_plan"`
 	}
-	if err := json.Unmarshal(line, &number); err != nil || number.Format == 0 {
+	if err := json.Unmarshal(line, &number); err != nil || (number.Format == 0) == (number.Plan == 0) {
 		return r.damaged("is not a valid header")
 	}
 	if number.Format > Format {
 		return fmt.Errorf("%w: it has format %d, and this version reads formats up to %d", ErrNewer, number.Format, Format)
+	}
+	if number.Plan > planFormat {
+		return ErrNewer
 	}
 	var h headLine
 	if err := json.Unmarshal(line, &h); err != nil {
@@ -236,7 +240,7 @@ func (r *Reader) readHead() error {
 	r.confirm(line)
 	r.summary.Head = Head{Cluster: h.Cluster, ClusterID: h.ClusterID, Revision: h.Revision, Time: h.Time, StaleAt: h.StaleAt,
 		Keys: client.Range{From: either(h.From, h.FromBase64), To: either(h.To, h.ToBase64)}}
-	r.format = number.Format
+	r.format, r.summary.SavedPlan = number.Format, number.Plan != 0
 	r.SetClockOffset(0)
 	if number.Format != formatFull && !h.Full {
 		return nil
@@ -288,6 +292,9 @@ type bodyLine struct {
 
 // next reads a key. After the last one it checks the end of the backup and sets r.ended.
 func (r *Reader) next() (Key, error) {
+	if r.summary.SavedPlan {
+		return Key{}, errSavedPlan
+	}
 	for {
 		text, err := r.needLine()
 		if err != nil {
@@ -316,18 +323,25 @@ func (r *Reader) next() (Key, error) {
 	}
 }
 
+// keyAndValue returns the key of a line, and its value, which is nil if the line has none.
+func (l *bodyLine) keyAndValue() (key string, value []byte) {
+	key, value = string(l.KeyBase64), l.ValueBase64
+	if l.Key != nil {
+		key = *l.Key
+	}
+	if l.Value != nil {
+		value = []byte(*l.Value)
+	}
+	return key, value
+}
+
 func (r *Reader) keyOf(l *bodyLine) (Key, error) {
 	kv := Key{KeyValue: client.KeyValue{
-		Value: l.ValueBase64, Lease: client.LeaseID(l.Lease),
+		Lease:          client.LeaseID(l.Lease),
 		CreateRevision: l.CreateRevision, ModRevision: l.ModRevision, Version: l.Version,
 		ModifiedAt: l.ModifiedAt, ModifiedBy: l.ModifiedBy, Granted: l.Granted,
 	}}
-	if kv.Key = string(l.KeyBase64); l.Key != nil {
-		kv.Key = *l.Key
-	}
-	if l.Value != nil {
-		kv.Value = []byte(*l.Value)
-	}
+	kv.Key, kv.Value = l.keyAndValue()
 	switch {
 	case kv.Key == "" || kv.Value == nil:
 		return Key{}, r.damaged("has no key or no value")

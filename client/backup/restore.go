@@ -16,8 +16,8 @@ var ErrNotCovered = errors.New("the backup does not cover these keys")
 
 // NewPlan compares a backup with the keys of the cluster in the same range, and keeps the
 // differences in a temporary file or, if it cannot write one, in memory. It changes nothing.
-// progress is called from time to time with the number of compared keys; it may be nil. Errors:
-// those of Reader and client.List.
+// progress is called from time to time with the number of compared keys; it may be nil. The file may also be from
+// Plan.Save. Errors: those of Reader and client.List.
 func NewPlan(ctx context.Context, st Store, r io.Reader, progress func(keys uint64)) (*Plan, error) {
 	rd, err := NewReader(r)
 	if err != nil {
@@ -37,6 +37,9 @@ func NewRangePlan(
 	endsLater := saved.To != "" && (keys.To == "" || keys.To > saved.To)
 	if keys.From < saved.From || endsLater {
 		return nil, ErrNotCovered
+	}
+	if rd.Head().SavedPlan {
+		return resumePlan(ctx, st, rd, keys, progress)
 	}
 	if h := rd.Head(); h.StaleAt != "" && h.ClusterID == "" { // a member learns the ID from its first entry
 		return nil, fmt.Errorf("%w: %s had not loaded its keys when the backup was made", ErrDamaged, h.StaleAt)

@@ -84,19 +84,6 @@ func NewUndoPlan(ctx context.Context, c *client.Client, revision uint64, progres
 	return p, nil
 }
 
-// UndoIsAtomic reports whether the caller could undo a revision in one transaction. It reads none of its keys. key is
-// any key that the caller may read.
-func UndoIsAtomic(ctx context.Context, c *client.Client, revision uint64, key string) bool {
-	changed, err := c.DifferencesOf(ctx, revision, client.CountOnly())
-	if err != nil {
-		return false
-	}
-	changed.Close()
-	p := &Plan{Put: changed.Count, conditions: int(changed.Count)}
-	p.txnBytes, p.shortestKey = int(2*changed.KeyBytes+changed.ValueBytes+changed.Count*encodingBytes), key
-	return changed.Count > 0 && p.fitsTxn(ctx, Of(c))
-}
-
 // newUndo returns a plan that takes back some changes.
 func newUndo(ctx context.Context, st Store) *Plan {
 	p := newPlan(ctx, st)

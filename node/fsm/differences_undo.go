@@ -96,9 +96,9 @@ const sameExpiry = 2 * time.Second
 // as a version that has expired.
 func (u undoing) isSame(a, b *Item) bool {
 	switch {
-	case a == nil || b == nil:
-		return u.isGone(a) && u.isGone(b)
-	case !bytes.Equal(a.Value, b.Value):
+	case u.isGone(a) && u.isGone(b):
+		return true
+	case a == nil || b == nil || !bytes.Equal(a.Value, b.Value):
 		return false
 	case a.Lease == b.Lease:
 		return true

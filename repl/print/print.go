@@ -74,6 +74,9 @@ type Texter interface{ Text() string }
 // of a key. `expect` and `set` see it, too.
 type Plainer interface{ Plain() string }
 
+// Silencer is an answer that may have no plain text at all, not even an empty line.
+type Silencer interface{ IsSilent() bool }
+
 // Liner is an answer that a script sees as keys and values. AppendLine appends no newline at the end.
 type Liner interface {
 	AppendLine(line []byte, word AppendWord) []byte
@@ -250,6 +253,9 @@ type visibleWriter struct{ *Printer }
 func (w visibleWriter) Write(b []byte) (int, error) { return len(b), w.write(Visible(string(b))) }
 
 func (p *Printer) plain(v any) error {
+	if s, ok := v.(Silencer); ok && s.IsSilent() {
+		return nil
+	}
 	var line []byte
 	if r, ok := v.(rawer); ok && p.Format == Unquoted {
 		line = r.Raw()

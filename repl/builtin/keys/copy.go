@@ -24,10 +24,14 @@ var copyCommand = &command.Command{
 	Help: "Copy a key, or all keys with a prefix.",
 	More: "A copy has the lease of its source. Nothing is written if a target exists with another value or lease,\n" +
 		"unless -force is given. Other keys of the target stay.\n" + planRules,
-	Example:      "copy config/ staging/ -prefix",
-	MoreExamples: []string{"copy greeting motto -force -dry-run -prev -exit-code", "copy greeting motto -if-rev 12"},
-	Translate:    checkSeparator,
-	New:          transferring{verb: "copy", past: "copied"}.define,
+	Example: "copy config/ staging/ -prefix",
+	MoreExamples: []string{
+		"copy greeting motto -force -dry-run -prev -exit-code",
+		"copy greeting motto -if-rev 12",
+		"copy user people -prefix -as-is",
+	},
+	Translate: checkSeparator,
+	New:       transferring{verb: "copy", past: "copied"}.define,
 }
 
 var move = &command.Command{
@@ -35,24 +39,30 @@ var move = &command.Command{
 	Help: "Rename a key, or all keys with a prefix.",
 	More: "Keys keep their leases. Nothing is written if a target exists with another value or lease, unless\n" +
 		"-force is given. A moved key counts as two changes, and is always in one of the two places. No write of\n" +
-		"another client is lost: the command fails if that leaves keys in FROM.\n" + planRules,
-	Example:      "move user/ people/ -prefix",
-	MoreExamples: []string{"move greeting motto -force -dry-run -prev -exit-code", "move greeting motto -if-rev 12"},
-	Translate:    checkSeparator,
-	New:          transferring{Move: true, verb: "move", past: "moved"}.define,
+		"another client is lost: the command fails if that leaves keys in FROM. Only an admin may move a key with\n" +
+		"the lease of another user.\n" + planRules,
+	Example: "move user/ people/ -prefix",
+	MoreExamples: []string{
+		"move greeting motto -force -dry-run -prev -exit-code",
+		"move greeting motto -if-rev 12",
+		"move user people -prefix -as-is",
+	},
+	Translate: checkSeparator,
+	New:       transferring{Move: true, verb: "move", past: "moved"}.define,
 }
 
 // transferring is a copy or a move.
 type transferring struct {
 	backup.Transfer
-	verb, past string
-	force      bool
-	flags      planFlags
+	verb, past  string
+	force, asIs bool
+	flags       planFlags
 }
 
 func (t transferring) define(f *flag.FlagSet) command.Run {
 	f.BoolVar(&t.Prefix, "prefix", false, t.verb+" all keys that begin with FROM, and replace that with TO")
 	f.BoolVar(&t.force, "force", false, "overwrite keys that differ")
+	defineAsIs(f, &t.asIs)
 	t.flags.define(f, false)
 	t.flags.defineIfRev(f)
 	return t.run
@@ -61,6 +71,9 @@ func (t transferring) define(f *flag.FlagSet) command.Run {
 func (t *transferring) run(ctx context.Context, env *command.Env, args []string) (any, error) {
 	t.From, t.To = args[0], args[1]
 	if err := t.flags.check(); err != nil {
+		return nil, err
+	}
+	if err := t.checkFolder(ctx, env); err != nil {
 		return nil, err
 	}
 	plan, err := backup.NewTransferPlan(ctx, backup.Of(env.Client), t.Transfer, progress(env, "compared"))
@@ -84,15 +97,15 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	from, to := plan.Keys, rangeOf(t.To, t.Prefix)
 	run := &planRun{
 		planFlags: t.flags, env: env, plan: plan, verb: t.verb,
-		args: args, sourceFlags: append(flagIf(t.Prefix, "-prefix"), flagIf(t.force, "-force")...),
-		written: oneRange(to), reviewed: []client.Range{from, to}, tellsUndo: plan.Put > plan.Added,
+		args: args, sourceFlags: t.sourceFlags(),
+		written: oneRange(to), reviewed: []client.Range{from, to},
 		summary: fmt.Sprintf("%s to add, %d to overwrite, %d equal.",
 			words.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete),
 		preview: t.preview,
 		answer: func(r backup.Result) any {
 			return transferred{
 				Keys: r.Put + r.Delete, Unchanged: plan.Same, written: writtenOf(r.Header), past: t.past,
-				Atomic: plan.Atomic(), Compared: plan.Present.Revision,
+				Atomic: plan.Atomic(), Compared: plan.Present.Revision, undoable: undoable{r.Transaction},
 			}
 		},
 	}
@@ -107,6 +120,32 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 		return nil, notFound(ctx, env, t.From, t.Prefix) // another client was faster, or the lease has ended
 	}
 	return answer, err
+}
+
+func (t *transferring) sourceFlags() []string {
+	return slices.Concat(flagIf(t.Prefix, "-prefix"), flagIf(t.asIs, asIs), flagIf(t.force, "-force"))
+}
+
+// checkFolder refuses a prefix that matches both a folder and longer names, as v1 does for v1/a and v10/a.
+func (t *transferring) checkFolder(ctx context.Context, env *command.Env) error {
+	if t.asIs && !t.Prefix {
+		return command.Misuse("%s needs -prefix", asIs)
+	}
+	if !t.Prefix || t.asIs || !endsInName(t.From) {
+		return nil
+	}
+	separator, other, err := folderAndOther(ctx, env, t.From)
+	if err != nil || other == "" {
+		return err
+	}
+	from, to := t.From+separator, t.To
+	if endsInName(to) {
+		to += separator
+	}
+	refusal := command.Misuse("%s matches the folder %s, but also %s",
+		syntax.Quote(t.From), syntax.Quote(from), syntax.Quote(brief(other, longKey)))
+	line := commandLine(env, []string{t.verb, from, to}, append(t.sourceFlags(), t.flags.words()...))
+	return kverr.Advise(refusal, "For the folder, write `"+line+"`. If you mean all these keys, add "+asIs+".")
 }
 
 // notFound returns the error for a key, or a prefix, that has no keys.
@@ -232,7 +271,8 @@ type transferred struct {
 	written
 	timed
 	Compared uint64 `json:"compared_revision" csv:"last"`
-	past     string
+	undoable
+	past string
 }
 
 // Text implements print.Texter.

@@ -11,7 +11,8 @@ import (
 var deleteKeys = &command.Command{
 	Name: "delete", Aliases: []string{"del"}, Args: "KEY", Help: "Delete a key, or all keys with a prefix.", Writes: true,
 	More: "With -prefix, all keys are deleted at one revision. Deleting a key that does not exist is not an\n" +
-		"error. `undo` and `revert` bring deleted keys back, until the history is compacted.",
+		"error. `undo` and `revert` bring deleted keys back, until the history is compacted. A script gets the\n" +
+		"number of deleted keys, which is not a revision. For `undo`, JSON and CSV have the field undo_revision.",
 	Example:      "delete user/ -prefix",
 	MoreExamples: []string{"delete stock -if-rev 12 -prev -at n2", "delete user/ -prefix -y"},
 	Translate:    rangeForKey(1),
@@ -38,7 +39,7 @@ var deleteKeys = &command.Command{
 			if w.prev {
 				answer.replaced = &replaced{answer.Previous}
 			}
-			return answer, err
+			return answer.byClient(), err
 		}
 	},
 	InTransaction: command.JoinsTransaction,
@@ -64,5 +65,5 @@ func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Ra
 	for _, kv := range r.Prevs {
 		answer.Keys = append(answer.Keys, pairOf(&kv))
 	}
-	return answer, err
+	return answer.byClient(), err
 }

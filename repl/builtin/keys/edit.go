@@ -3,6 +3,7 @@ package keys
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"time"
 
 	"kv/client"
@@ -121,3 +122,6 @@ type saved struct {
 	written
 	timed
 }
+
+// Plain implements print.Plainer.
+func (s saved) Plain() string { return fmt.Sprint(s.Revision) }

@@ -125,3 +125,6 @@ type compacted struct {
 	Oldest uint64 `json:"oldest_revision" csv:"1"`
 	timed
 }
+
+// Plain implements print.Plainer.
+func (c compacted) Plain() string { return fmt.Sprint(c.Revision) }

@@ -74,8 +74,7 @@ func (f importFile) run(ctx context.Context, env *command.Env, p *backup.Plan) (
 		planFlags: f.flags, env: env, plan: p, verb: "import",
 		args: append([]string{f.Name}, flagIf(f.prefix != "", f.prefix)...), sourceFlags: f.sourceFlags(nil),
 		written: oneRange(keys), reviewed: []client.Range{client.Prefix(f.prefix)},
-		asks: f.prune, tellsUndo: f.prune || (p.Put > p.Added && (env.Audience.IsAsked() || !p.Atomic())),
-		isPiped: isPipe(f.Name),
+		asks: f.prune, isPiped: isPipe(f.Name),
 		summary: fmt.Sprintf("%s to add, %d to change,%s %d unchanged, %d skipped because of a lease.",
 			words.Count(p.Added, "key"), p.Put-p.Added, deletions, p.Same, p.Leased),
 		preview: func(r review) any { return r.preview(additionOf, nil) },
@@ -215,10 +214,14 @@ type imported struct {
 	Leader    string `json:"leader"`
 	Deleted   uint64 `json:"deleted"`
 	planned
+	undoable
 }
 
 func importedOf(p *backup.Plan, r backup.Result) imported {
-	return imported{p.Added, p.Put - p.Added, p.Same, p.Leased, r.Revision, r.Leader.Name, r.Delete, plannedOf(p)}
+	return imported{
+		Added: p.Added, Changed: p.Put - p.Added, Unchanged: p.Same, Skipped: p.Leased, Deleted: r.Delete,
+		Revision: r.Revision, Leader: r.Leader.Name, planned: plannedOf(p), undoable: undoable{r.Transaction},
+	}
 }
 
 // Text implements print.Texter.
@@ -229,6 +232,3 @@ func (i imported) Text() string {
 	}
 	return written{Revision: i.Revision, Leader: i.Leader}.text(text + i.remark())
 }
-
-// Plain implements print.Plainer.
-func (i imported) Plain() string { return fmt.Sprint(i.Revision) }

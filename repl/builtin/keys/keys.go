@@ -138,8 +138,30 @@ func (w written) textWith(done string, show func(print.Bytes) string) string {
 	return done + fmt.Sprintf("  revision %d  leader %s", w.Revision, w.Leader)
 }
 
+// undoable is a part of the answer of a command that may write no revision, or several. The revision of such an answer
+// may be that of somebody else's write, so a script does not get it.
+type undoable struct {
+	// UndoRevision is the one revision that the command has written; 0 unless there is exactly one.
+	UndoRevision uint64 `json:"undo_revision" csv:"last" print:"null"`
+}
+
+func undoableIf(hasWritten bool, revision uint64) undoable {
+	if !hasWritten {
+		return undoable{}
+	}
+	return undoable{revision}
+}
+
 // Plain implements print.Plainer.
-func (w written) Plain() string { return fmt.Sprint(w.Revision) }
+func (u undoable) Plain() string {
+	if u.IsSilent() {
+		return ""
+	}
+	return fmt.Sprint(u.UndoRevision)
+}
+
+// IsSilent implements print.Silencer.
+func (u undoable) IsSilent() bool { return u.UndoRevision == 0 }
 
 // deleted is the answer to a write that deletes keys.
 type deleted struct {
@@ -148,6 +170,16 @@ type deleted struct {
 	Keys      []*pair `json:"keys,omitempty"` // as they were, for -prefix with -prev
 	*replaced `head:"-"`
 	timed
+}
+
+// deletedByClient is the answer to `delete`. Unlike the end of a lease, such a deletion can be undone.
+type deletedByClient struct {
+	deleted
+	UndoRevision uint64 `json:"undo_revision" csv:"last" print:"null"` // see undoable
+}
+
+func (d deleted) byClient() deletedByClient {
+	return deletedByClient{d, undoableIf(d.Deleted > 0, d.Revision).UndoRevision}
 }
 
 // Text implements print.Texter.

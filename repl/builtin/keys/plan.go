@@ -10,19 +10,18 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
-	"kv/internal/words"
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 // `import`, `restore`, `revert -prefix`, `undo`, `copy` and `move` make keys equal to a source. Each only compares its
 // source with the store. This file has the other steps, which are the same for all: guard, show, apply and report.
 
 // planRules is the part of a help text that these commands share.
-const planRules = "Up to 10,000 changes and 4 MiB are one transaction. " +
-	"If a key is left out, the command names it and fails."
+const planRules = "Up to 10,000 changes and 3.5 MiB are one transaction; the name of a key counts twice. If a key is\n" +
+	"left out, the command names it and fails. A script gets the revision for `undo`, or nothing if the\n" +
+	"command has not written exactly one."
 
 // planFlags say how a plan is run.
 type planFlags struct {
@@ -88,13 +87,14 @@ type planRun struct {
 	// written has the keys that the plan changes. reviewed are the ranges that -if-rev is about.
 	written  footprint
 	reviewed []client.Range
-	// asks: a person is asked first. tellsUndo: a note says how to undo the change.
-	asks, tellsUndo bool
-	// rescue is set if the source is the history, which the plan's own changes may push out.
-	rescue *rescue
-
+	// asks: a person is asked first.
+	asks bool
+	// acceptsConflicts: the command succeeds if it changes a key, and leaves out only keys that others have written.
+	acceptsConflicts bool
 	// remark, unless it is "", is a note for after the run.
 	remark string
+	// saved is the file with the changes, if there is one; see rescue.go.
+	saved string
 
 	// preview returns the answer to -dry-run, and answer that to a real run.
 	preview func(review) any
@@ -127,15 +127,26 @@ func (r *planRun) run(ctx context.Context) (any, error) {
 	}
 	result, err := r.apply(ctx)
 	switch {
-	case p.Expired > 0 && p.Expired == p.Count:
-		r.env.Note("Each key of the source has expired, so none comes back.")
 	case r.remark != "":
 		r.env.Note("%s", r.remark)
+	case p.Expired > 0 && p.Expired == p.Count:
+		r.env.Note("Each key of the source has expired, so none comes back.")
 	}
-	if r.tellsUndo {
-		undo.note(ctx, result)
+	if errors.Is(err, backup.ErrIncomplete) && r.isEnough(result.Put+result.Delete, result.Missing+result.Denied) {
+		_, conflicts := r.leftOut(ctx, result)
+		r.env.Note("%s.", kverr.From(conflicts).Text)
+		err = nil
 	}
+	if err == nil {
+		r.removeSaved()
+	}
+	undo.note(ctx, result)
 	return r.answer(result), r.report(ctx, result, err)
+}
+
+// isEnough reports whether a run succeeds although it leaves keys out. lost of them are no conflicts.
+func (r *planRun) isEnough(changed, lost uint64) bool {
+	return r.acceptsConflicts && changed > 0 && lost == 0
 }
 
 // description returns the summary, and says if the plan is not atomic.
@@ -172,18 +183,11 @@ func (r *planRun) line(flags ...string) string {
 	return commandLine(r.env, append([]string{r.verb}, r.args...), slices.Concat(r.sourceFlags, flags))
 }
 
-// dryRunLine returns the line that compares the source with the store again.
-func (r *planRun) dryRunLine() string {
-	if r.rescue.isSaved() {
-		return r.rescue.line(r.env, "-dry-run")
-	}
-	return r.line("-dry-run")
-}
-
 // howToFinish returns a clause with the line that does what an interrupted run has left to do.
 func (r *planRun) howToFinish() string {
-	if r.rescue.isSaved() {
-		return r.rescue.howToFinish(r)
+	if r.saved != "" {
+		line := fileLine(r.env, "restore", r.saved, "", flagIf(r.yes, "-y"))
+		return "`" + line + "` finishes it. Delete that file afterwards"
 	}
 	how := "`" + r.line(flagIf(r.yes, "-y")...) + "` finishes it"
 	if r.ifRevision != 0 { // the writes of this run would make it fail, and without it a later fix could be erased
@@ -203,12 +207,15 @@ func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
 		unrecorded(env, r.written.ranges()...)
 	}
 	p.BeforeSplit = func() error {
-		if err := r.rescue.save(ctx, r); err != nil {
+		if err := r.save(ctx); err != nil {
 			return err
 		}
 		env.Progress("")
 		env.Warn("warning: this " + r.verb + " is not atomic, so other clients may see a part of it. " +
 			"If it is interrupted, " + r.howToFinish() + ".")
+		if leftOut := describeLeftOut(p); r.saved != "" && leftOut != "" { // the file lacks these keys
+			env.Warn(leftOut)
+		}
 		return nil
 	}
 	show := func(done backup.Result) { env.Progress(r.written.howFar(p, done)) }
@@ -217,9 +224,6 @@ func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
 		env.Note("warning: revisions do not continue far above %d, that of the backup: %v. "+
 			"Restart the clients of the old cluster, whose watches and expected revisions are no longer valid.",
 			p.Backup.Revision, result.NotAdvanced)
-	}
-	if err == nil {
-		r.rescue.remove(env)
 	}
 	return result, err
 }
@@ -250,96 +254,6 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 		done += fmt.Sprintf(", %d unknown", result.Unknown)
 	}
 	return &print.PartialError{Err: err, Done: done + ". " + advice}
-}
-
-// leftOut returns the error that names the keys which a run has left out, and the advice for them.
-func (r *planRun) leftOut(ctx context.Context, result backup.Result) (advice string, _ error) {
-	var problems, ways []string
-	p := r.plan
-	if p.Overwritten > 0 {
-		problems = append(problems, describeOverwritten(p))
-		first := p.OverwrittenBy[0].KV.Key
-		history := command.PasteLine(r.env.LineStart, []string{"history", first}, nil)
-		ways = append(ways, "`"+history+"` shows its versions.")
-	}
-	if meanwhile := result.Changed - p.Overwritten; meanwhile > 0 {
-		problems = append(problems, fmt.Sprintf("the %s has left out %s that other clients have changed: %s",
-			r.verb, words.Count(meanwhile, "key"), someKeys(result.Named[len(p.OverwrittenBy):], meanwhile)))
-		ways = append(ways, "`"+r.dryRunLine()+"` shows how they differ.")
-	}
-	if result.Missing > 0 {
-		problems = append(problems, describeMissing(result.Missing, result.MissingKeys))
-		if p.IsRevert() {
-			ways = append(ways, howToPutAgain(ctx, r.env, result.MissingKeys[0], p.Backup.Revision))
-		}
-	}
-	if result.Denied > 0 {
-		problems = append(problems, describeDenied(result.Denied, result.DeniedKeys))
-		ways = append(ways, askOwner)
-	}
-	if r.rescue.isSaved() {
-		ways = append(ways, "The source stays saved in "+r.rescue.file+".")
-	}
-	return strings.Join(ways, " "), client.ErrConflict.Withf("%s", strings.Join(problems, "; "))
-}
-
-func describeMissing(count uint64, first []string) string {
-	return fmt.Sprintf("%s cannot come back, because the lease has ended and the expiry is not known: %s",
-		words.Count(count, "key"), someKeys(first, count))
-}
-
-func describeDenied(count uint64, first []string) string {
-	return fmt.Sprintf("%s would lose the lease of another user: %s", words.Count(count, "key"), someKeys(first, count))
-}
-
-// askOwner is the advice for describeDenied.
-const askOwner = "Only the owner of a lease, or an admin, can attach a key to it."
-
-// longKey is the length at which a key is cut in a sentence, so that it fits on a row.
-const longKey = 60
-
-func describeOverwritten(p *backup.Plan) string {
-	var names []string
-	for _, c := range p.OverwrittenBy {
-		name := fmt.Sprintf("%s at revision %d", syntax.Quote(brief(c.KV.Key, longKey)), c.KV.ModRevision)
-		if c.KV.ModifiedBy != "" {
-			name += " by " + c.KV.ModifiedBy
-		}
-		names = append(names, name)
-	}
-	const text = "%s cannot be taken back, because of a later write: %s"
-	return fmt.Sprintf(text, words.Count(p.Overwritten, "key"), someOf(names, p.Overwritten))
-}
-
-// someKeys names the first of so many keys.
-func someKeys(first []string, count uint64) string {
-	var names []string
-	for _, key := range slices.Sorted(slices.Values(first)) {
-		names = append(names, syntax.Quote(brief(key, longKey)))
-	}
-	return someOf(names, count)
-}
-
-func someOf(first []string, count uint64) string {
-	if others := count - uint64(len(first)); others > 0 {
-		first = append(first, fmt.Sprintf("%d more", others))
-	}
-	return words.List(first)
-}
-
-// describeLeftOut says which keys a plan will leave out. It is "" if there are none.
-func describeLeftOut(p *backup.Plan) string {
-	var sentences []string
-	if p.Overwritten > 0 {
-		sentences = append(sentences, describeOverwritten(p)+".")
-	}
-	if p.Missing > 0 {
-		sentences = append(sentences, describeMissing(p.Missing, p.MissingKeys)+".")
-	}
-	if p.Denied > 0 {
-		sentences = append(sentences, describeDenied(p.Denied, p.DeniedKeys)+".")
-	}
-	return strings.Join(sentences, " ")
 }
 
 // planned is the part of an answer that all plans have.

@@ -127,7 +127,7 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 
 		_, undo, found := strings.Cut(output, "To undo")
 		isOneLine := strings.HasPrefix(undo, ": `undo ")
-		if found == (c.name == "import" && isAtomic) || (found && isOneLine != isAtomic) {
+		if !found || isOneLine != isAtomic {
 			t.Fatalf("the way to undo is wrong:\n%s", output)
 		}
 		for _, line := range advised(undo) {
@@ -136,11 +136,11 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 		for key, text := range s.keys("p/") {
 			value, _, isLeased := strings.Cut(text, " ")
 			isSpared := !isAtomic && isLeased && before[key] == "" // the note says so
-			if old, _, _ := strings.Cut(before[key], " "); found && value != old && !isSpared {
+			if old, _, _ := strings.Cut(before[key], " "); value != old && !isSpared {
 				t.Errorf("after the undo, p/%s is %q, want %q", key, text, before[key])
 			}
 		}
-		if after := s.keys("p/"); found && len(after) < len(before) {
+		if after := s.keys("p/"); len(after) < len(before) {
 			t.Errorf("the undo has left %d of %d keys", len(after), len(before))
 		}
 	})

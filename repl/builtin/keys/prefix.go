@@ -14,7 +14,7 @@ import (
 	"kv/repl/syntax"
 )
 
-// This file makes sure that the prefix of `import`, `export`, `restore` or `revert` is what the user has meant.
+// This file makes sure that the prefix of a command that reads or changes many keys is what the user has meant.
 
 // asIs is the flag that allows a prefix which ends within a name.
 const asIs = "-as-is"
@@ -59,6 +59,39 @@ func storeHas(ctx context.Context, env *command.Env, revision uint64) func(prefi
 			return err == nil && found.Count > 0
 		})
 	}
+}
+
+// folderAndOther returns the separator of a folder with a name, and a key outside that folder whose name is longer.
+// That key is "" unless the store has both.
+func folderAndOther(ctx context.Context, env *command.Env, name string) (separator, other string, _ error) {
+	for _, separator := range separators {
+		folder := client.Prefix(name + separator)
+		inside, err := firstKey(ctx, env, folder)
+		if err != nil {
+			return "", "", err
+		}
+		if inside == "" {
+			continue
+		}
+		other, err = firstKey(ctx, env, client.Range{From: name + "\x00", To: folder.From})
+		if err == nil && other == "" {
+			other, err = firstKey(ctx, env, client.Range{From: folder.To, To: client.Prefix(name).To})
+		}
+		return separator, other, err
+	}
+	return "", "", nil
+}
+
+// firstKey returns the first key of a range, or "".
+func firstKey(ctx context.Context, env *command.Env, keys client.Range) (string, error) {
+	l, err := env.Client.List(ctx, "", client.Within(keys), client.KeysOnly(), client.Limit(1))
+	if err != nil {
+		return "", err
+	}
+	for kv, err := range l.All() {
+		return kv.Key, err
+	}
+	return "", nil
 }
 
 // refuseEmptyPrefix returns the error for a PREFIX that is given, but empty, as it is after a variable that is not set.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"time"
 
 	"kv/client"
@@ -65,6 +66,9 @@ type stored struct {
 	*replaced `head:"-"`
 	timed
 }
+
+// Plain implements print.Plainer.
+func (s stored) Plain() string { return fmt.Sprint(s.Revision) }
 
 // TextWith is Text for a terminal, which lays out JSON.
 func (s stored) TextWith(show func(print.Bytes) string) string { return s.textWith("OK", show) }

@@ -25,7 +25,7 @@ var restore = &command.Command{
 		"lease. With PREFIX, or from a backup of a prefix, it changes only keys with that prefix. A key returns\n" +
 		"to its lease, or gets the time that it has left. Locks and elections are never restored. Of a full\n" +
 		"backup, only the keys are restored; `kv init -from` restores all. If FILE is -, the backup comes from\n" +
-		"standard input.\n" + planRules,
+		"standard input. FILE may also be the file that an interrupted `undo` or `revert` has named.\n" + planRules,
 	Example: "restore users.kv -dry-run",
 	MoreExamples: []string{
 		"restore users.kv -y", "restore all.kv shop/ -dry-run -prev -exit-code",
@@ -149,6 +149,9 @@ func (f *firstBytes) Write(p []byte) (int, error) {
 // describeBackup says what the backup of a plan has.
 func describeBackup(p *backup.Plan) string {
 	b, count, within := p.Backup, p.Backup.Count, ""
+	if b.SavedPlan {
+		return fmt.Sprintf("To finish the undo or revert of %s:", b.Time.Format(time.RFC3339))
+	}
 	if p.Keys != b.Keys {
 		count, within = p.Count, " with the prefix "+syntax.Quote(p.Keys.From)
 	}
@@ -166,7 +169,7 @@ func describeBackup(p *backup.Plan) string {
 // restoreRun returns the run of a plan that brings old keys back. source begins its summary.
 func restoreRun(env *command.Env, flags planFlags, p *backup.Plan, verb, source string) *planRun {
 	return &planRun{
-		planFlags: flags, env: env, plan: p, verb: verb, asks: true, tellsUndo: true,
+		planFlags: flags, env: env, plan: p, verb: verb, asks: true,
 		written: oneRange(p.Keys), reviewed: []client.Range{p.Keys},
 		summary: fmt.Sprintf("%s %s to put, %d to delete, %d unchanged, %d skipped because of a lease.",
 			source, words.Count(p.Put, "key"), p.Delete, p.Same, p.Leased),
@@ -207,12 +210,15 @@ type restored struct {
 	Expired uint64 `json:"expired"` // keys of the backup
 	Locks   uint64 `json:"locks"`   // keys of locks and elections in the whole backup
 	planned
+	undoable
+	Conflicts uint64 `json:"conflicts" csv:"last"` // keys that `undo -partial` has left alone
 }
 
 func restoredOf(plan *backup.Plan, r backup.Result) restored {
 	return restored{
 		Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header), Unchanged: plan.Same,
 		Skipped: plan.Leased, Expired: plan.Expired + r.Expired, Locks: plan.Backup.Locks, planned: plannedOf(plan),
+		undoable: undoable{r.Transaction}, Conflicts: r.Changed,
 	}
 }
 
@@ -222,6 +228,9 @@ func (r restored) Text() string {
 		words.Count(r.Put, "key"), r.Deleted, r.Unchanged, r.Skipped)
 	if r.Expired > 0 {
 		text += fmt.Sprintf("  %d expired", r.Expired)
+	}
+	if r.Conflicts > 0 {
+		text += "  " + words.Count(r.Conflicts, "conflict")
 	}
 	return r.text(text + r.remark())
 }

@@ -22,8 +22,8 @@ var revert = &command.Command{
 		"election, nothing changes. A revision that is older than the history works only if `history KEY` still\n" +
 		"lists it.\n\n" +
 		"With -prefix, it works as `restore` does: it asks first, puts the keys that differ, and deletes newer\n" +
-		"keys unless they have a lease. With -by, it takes back only what that user has done since REV, and deletes\n" +
-		"the keys that the user has created. A key that somebody else has written afterwards is left out.\n" +
+		"keys unless they have a lease. With -by, it does what `undo -partial` does, for each revision of that user\n" +
+		"after REV, newest first. But it fails if it can undo none of the user's changes to a key.\n" +
 		planRules + "\n\n" + timeForms,
 	Example: "revert greeting 12",
 	MoreExamples: []string{
@@ -109,7 +109,9 @@ func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, err
 	}
 	run := restoreRun(env, r.planFlags, plan, "revert", source)
 	run.args, run.sourceFlags = r.words(keys, revision)
-	run.rescue = &rescue{keys: keys, revision: revision, isPartial: r.by != ""}
+	if r.by != "" {
+		run.remark = undoRemark(plan, "These changes are already undone.")
+	}
 	return run.run(ctx)
 }
 
@@ -160,6 +162,7 @@ func revertKey(ctx context.Context, env *command.Env, key string, to when, yes b
 	}
 	r, err := unrecorded(env, only(key)).Revert(ctx, key, revision)
 	answer := reverted{written: writtenOf(r.Header), There: r.KV != nil}
+	answer.undoable = undoableIf(answer.There || r.Deleted, r.Revision)
 	if answer.There {
 		answer.versioned = &versioned{r.KV.Version}
 	} else if err == nil {
@@ -174,6 +177,7 @@ type reverted struct {
 	There      bool `json:"there" csv:"1"` // the key exists afterwards
 	*versioned `head:"-"`
 	timed
+	undoable
 }
 
 // versioned is a part of an answer about a key that exists.

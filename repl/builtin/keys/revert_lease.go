@@ -36,7 +36,8 @@ func howToPutAgain(ctx context.Context, env *command.Env, key string, revision u
 	}
 	value := string(then.KV.Value)
 	line := command.PasteLine(env.LineStart, []string{"put", key, value}, flags)
-	if len(value) > longValue || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
+	isEasy := len(value) <= longValue && utf8.ValidString(value) && !strings.ContainsFunc(value, unicode.IsControl)
+	if !isEasy || !env.Audience.IsAsked() { // the errors of a script often go to a log, and the value may be a secret
 		from := []string{"-rev", fmt.Sprint(revision), "-raw"}
 		line = command.PasteLine(env.LineStart, []string{"get", key}, from) + " | " +
 			command.PasteLine(env.LineStart, []string{"put", key}, append(flags, "-"))

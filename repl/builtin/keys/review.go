@@ -2,17 +2,14 @@ package keys
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
-	"slices"
-	"strings"
 
 	"kv/client/backup"
 	"kv/internal/words"
 	"kv/repl/print"
 )
 
-// review shows a plan before it is applied: in the answer to -dry-run, and in the question. A person sees old and new
+// review shows a plan before it is applied: in the answer to -dry-run, and in question.go. A person sees old and new
 // values as `compare` shows them. A script gets the old values only with -prev, because its output often goes to a log.
 type review struct{ *planRun }
 
@@ -109,56 +106,16 @@ func (r review) preview[T interface{ divergences() []divergence }](
 
 // verdict returns the negative answer of -dry-run, or nil.
 func (r review) verdict() error {
-	switch p := r.plan; {
-	case p.Missing+p.Overwritten+p.Denied > 0:
-		return &print.VerdictError{Text: describeLeftOut(p)}
-	case r.exitCode && p.Changes() > 0:
+	p := r.plan
+	leftOut := describeLeftOut(p)
+	if leftOut != "" && !r.isEnough(p.Changes(), p.Missing+p.Denied) {
+		return &print.VerdictError{Text: leftOut}
+	}
+	if leftOut != "" {
+		r.env.Note("%s", leftOut)
+	}
+	if r.exitCode && p.Changes() > 0 {
 		return &print.VerdictError{Text: words.Count(p.Changes(), "key") + " would change."}
 	}
 	return nil
-}
-
-// The bounds of a question, which must fit on a screen.
-const (
-	mostAskedKeys  = 5
-	mostAskedLines = 3 // of one key, below its name
-	askedWidth     = 76
-)
-
-// confirm asks whether to apply the plan. It shows the keys that were written last, because a person is least likely
-// to know of these.
-func (r review) confirm() (bool, error) {
-	var newest []backup.Difference
-	for d, err := range r.plan.All() {
-		if err != nil {
-			return false, err
-		}
-		if !r.env.Audience.IsAsked() {
-			break
-		}
-		newest = append(newest, d)
-		slices.SortStableFunc(newest, func(a, b backup.Difference) int {
-			return cmp.Compare(b.ModRevision, a.ModRevision)
-		})
-		newest = newest[:min(len(newest), mostAskedKeys)]
-	}
-	var lines []string
-	for _, d := range newest {
-		drawn := strings.Split(print.Uncolored(divergenceOf(d).withDiff().Draw(askedWidth)), "\n")
-		if len(drawn) > 1+mostAskedLines { // leave out the lines of context
-			drawn = slices.DeleteFunc(drawn, func(line string) bool { return strings.HasPrefix(line, " ") })
-		}
-		if len(drawn) > 2+mostAskedLines {
-			drawn = append(drawn[:1+mostAskedLines], "…")
-		}
-		for _, line := range drawn {
-			lines = append(lines, "  "+brief(line, askedWidth))
-		}
-	}
-	if others := r.plan.Changes() - uint64(len(newest)); others > 0 {
-		lines = append(lines, fmt.Sprintf("  and %d more, which -dry-run shows", others))
-	}
-	question := strings.TrimSpace(r.description() + " " + describeLeftOut(r.plan))
-	question += " " + strings.ToUpper(r.verb[:1]) + r.verb[1:] + "?"
-	return r.env.Confirm(strings.Join(append(lines, question), "\n")), nil
 }

@@ -77,6 +77,7 @@ type outcome struct {
 	Succeeded bool     `json:"succeeded" csv:"1"`
 	Results   []result `json:"results" csv:"25"` // between revision and leader
 	written
+	UndoRevision uint64 `json:"undo_revision" csv:"last" print:"null"` // see undoable
 }
 
 // result is what one operation did. Only the fields that fit the operation are set.
@@ -116,6 +117,9 @@ func outcomeOf(b *block, r client.TxnResult) outcome {
 	for i, answer := range r.Results {
 		o.Results = append(o.Results, resultOf(texts[i], ops[i], answer))
 		b.lists[texts[i]].trim(&o.Results[i], answer)
+		if ops[i].Kind == client.KindPut || answer.Deleted > 0 {
+			o.UndoRevision = r.Revision
+		}
 	}
 	return o
 }

@@ -17,9 +17,10 @@ import (
 // Undo is the command `undo`. The playground in a browser tab gives it a second form.
 var Undo = &command.Command{
 	Name: "undo", Args: "[REV]", Help: "Take back the changes of one revision.", Writes: true,
-	More: "`history PREFIX -prefix` shows the revisions. All other writes stay. If one key was written since,\n" +
-		"nothing changes, unless -partial is given. A key that the revision has created is deleted, even if it has\n" +
-		"a lease. Locks and the end of a lease are not taken back. A person is asked first. You can undo an undo.\n" +
+	More: "Each key returns to its state before REV, or is deleted if that state has expired. A later write is a\n" +
+		"conflict, unless the key is again as REV left it, and its last writer is you or the author of REV. After a\n" +
+		"conflict nothing changes, unless -partial is given. Locks and the end of a lease are not taken back.\n" +
+		"`history PREFIX -prefix` shows the revisions. A person is asked first. You can undo an undo.\n" +
 		planRules,
 	Example:      "undo 12",
 	MoreExamples: []string{"undo 12 -dry-run -prev -exit-code", "undo 12 -partial -y"},
@@ -27,9 +28,9 @@ var Undo = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		var flags planFlags
 		flags.define(f, true)
-		partial := f.Bool("partial", false, "leave the keys alone that were written since, and undo the others")
+		partial := f.Bool("partial", false, "name the keys with a conflict, and undo the others")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if len(args) == 0 {
+			if command.First(args) == "" {
 				return nil, errUndoWhat(env)
 			}
 			revision, err := argument("REV", args[0], command.Uint[uint64])
@@ -44,11 +45,9 @@ var Undo = &command.Command{
 			run := restoreRun(env, flags, plan, "undo", fmt.Sprintf("To take back revision %d:", revision))
 			run.args, run.sourceFlags = []string{fmt.Sprint(revision)}, flagIf(*partial, "-partial")
 			run.written, run.reviewed = oneRange(enclosing(plan.Keys)), nil
-			if plan.Expired > 0 {
-				run.remark = words.Count(plan.Expired, "old value") + " of that revision would have expired by now."
-			}
-			run.rescue = &rescue{revision: revision - 1, isPartial: true}
-			if plan.AllOrNothing = !*partial; plan.AllOrNothing && plan.Overwritten > 0 {
+			run.remark = undoRemark(plan, fmt.Sprintf("Revision %d is already undone.", revision))
+			run.acceptsConflicts, plan.AllOrNothing = *partial, !*partial
+			if plan.AllOrNothing && plan.Overwritten > 0 {
 				return nil, refuseOverwritten(run)
 			}
 			return run.run(ctx)
@@ -56,10 +55,21 @@ var Undo = &command.Command{
 	},
 }
 
+// undoRemark returns the note for a plan that takes back some changes: isUndone if it has nothing to do.
+func undoRemark(p *backup.Plan, isUndone string) string {
+	switch {
+	case p.Changes()+p.Overwritten+p.Missing+p.Denied+p.Leased == 0:
+		return isUndone
+	case p.Expired > 0:
+		return words.Count(p.Expired, "old value") + " would have expired by now."
+	}
+	return ""
+}
+
 func errUndoWhat(env *command.Env) error {
-	err := command.Misuse("REV is missing")
-	return kverr.Advise(err, fmt.Sprintf("`%shistory '' -prefix` shows the revisions. "+
-		"In a lesson, `learn back` returns to the previous step.", env.LineStart))
+	const advice = "`%shistory '' -prefix` shows the revisions. A command prints no revision for a script unless it " +
+		"has written exactly one. In a lesson, `learn back` returns to the previous step."
+	return kverr.Advise(command.Misuse("REV is missing"), fmt.Sprintf(advice, env.LineStart))
 }
 
 // explainUndo adds the way on to the error of a revision that cannot be undone.

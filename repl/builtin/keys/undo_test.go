@@ -32,9 +32,10 @@ func TestUndoNamesKeysThatWereWrittenSince(t *testing.T) {
 			t.Fatalf("exit code %d:\n%s", code, output)
 		}
 		s.expect("p/", map[string]string{"a": "bad", "b": "fix", "c": "old", "e": "good"}, "after the refusal")
-		if code, output := run(t, s.shell, advised(output)[0]); code != print.ExitUnknown {
-			t.Errorf("with -partial, the exit code is %d:\n%s", code, output)
-		}
+		partial := advised(output)[0]
+		expectRun(t, s.shell, partial+" -dry-run", print.ExitOK, later)
+		expectRun(t, s.shell, partial, print.ExitOK, later)
+		expectRun(t, s.shell, partial, print.ExitFailed, later) // it has undone no key
 		s.expect("p/", map[string]string{"a": "old", "b": "fix", "c": "old", "e": "good"}, "with -partial")
 	})
 }

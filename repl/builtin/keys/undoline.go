@@ -1,7 +1,6 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,10 +69,7 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 	if r.Put+r.Delete == 0 {
 		return
 	}
-	p, before := u.plan, u.plan.Present.Revision
-	if r.Transaction != 0 { // the undo then spares the writes that came while a person read the question
-		before = r.Transaction - 1
-	}
+	p := u.plan
 	var how string
 	switch {
 	case r.Revision >= p.Present.Revision+kvv1.RevisionGap: // the restore has made the revision jump
@@ -81,18 +77,10 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 	case !p.Atomic() && u.isGone(ctx):
 		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."
 	case u.isTooLarge:
-		how = u.written.outgrown(u.env, before)
-	default:
-		how = undoLine(ctx, u.env, r.Transaction, u.written.ranges()[0])
+		how = u.written.outgrown(u.env, p.Present.Revision)
 	}
 	if how == "" {
-		how = revertLines(u.env, before, u.written.ranges()...)
-		if p.AddedLeased > 0 { // a revert spares newer keys with a lease
-			how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
-		}
-		if p.Detached > 0 {
-			how += beyondUndo(ctx, u.env)
-		}
+		how = u.howToUndo(ctx, r.Transaction)
 	}
 	if !u.asks {
 		u.env.Note("%s", how)
@@ -101,37 +89,55 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 	u.env.Note("Put %s and deleted %d. %s", words.Count(r.Put, "key"), r.Delete, how)
 }
 
-// noteDeleted says how to get back the n keys of some ranges that the write with a revision has deleted.
-func noteDeleted(ctx context.Context, env *command.Env, n, revision uint64, keys ...client.Range) {
-	if n > 0 {
-		how := undoLine(ctx, env, revision, keys[0])
-		if how == "" {
-			how = revertLines(env, revision-1, keys...) + beyondUndo(ctx, env)
-		}
-		env.Note("Deleted %s. %s", words.Count(n, "key"), how)
+// howToUndo returns the lines that take the plan back. transaction is that of backup.Result.
+func (u undoCheck) howToUndo(ctx context.Context, transaction uint64) string {
+	p, before := u.plan, u.plan.Present.Revision
+	hasUndo, limit := offersUndo(ctx, u.env)
+	if transaction != 0 && hasUndo {
+		return undoLine(u.env, transaction)
 	}
+	if transaction != 0 { // the revert then spares the writes that came while a person read the question
+		before = transaction - 1
+	}
+	how := revertLines(u.env, before, u.written.ranges()...)
+	if p.AddedLeased > 0 { // a revert spares newer keys with a lease
+		how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
+	}
+	if p.Detached > 0 {
+		how += limit
+	}
+	return how
 }
 
-// undoLine says how to undo a revision with `undo`. It is "" if the revision is 0, or if that would need several
-// transactions. The revision has changed keys in a range.
-func undoLine(ctx context.Context, env *command.Env, revision uint64, keys client.Range) string {
-	ctx, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	if revision == 0 || !backup.UndoIsAtomic(ctx, env.Client, revision, cmp.Or(keys.From, "\x00")) {
-		return ""
+// noteDeleted says how to get back the n keys of some ranges that the write with a revision has deleted.
+func noteDeleted(ctx context.Context, env *command.Env, n, revision uint64, keys ...client.Range) {
+	if n == 0 {
+		return
 	}
+	how := undoLine(env, revision)
+	if hasUndo, limit := offersUndo(ctx, env); !hasUndo {
+		how = revertLines(env, revision-1, keys...) + limit
+	}
+	env.Note("Deleted %s. %s", words.Count(n, "key"), how)
+}
+
+func undoLine(env *command.Env, revision uint64) string {
 	return fmt.Sprintf("To undo: `%sundo %d`.", env.LineStart, revision)
 }
 
-// beyondUndo says, after a space, which keys an undo cannot bring back in this cluster. It is "" if there are none.
-func beyondUndo(ctx context.Context, env *command.Env) string {
-	ctx, cancel := context.WithTimeout(ctx, countWait)
+// offersUndo reports whether the cluster has `undo`. Without an answer it assumes so, because an `undo` that fails
+// does no harm. limit says, after a space, which keys a revert cannot bring back. It is "" if there are none.
+func offersUndo(ctx context.Context, env *command.Env) (hasUndo bool, limit string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), countWait)
 	defer cancel()
-	s, err := env.Client.Status(ctx, "")
-	if err != nil || s.ClusterVersion >= kvv1.Version6 || env.Client.IsEtcd(ctx) {
-		return ""
+	if env.Client.IsEtcd(ctx) {
+		return false, ""
 	}
-	return " Below cluster version 6, it cannot bring back keys that were put with -ttl."
+	s, err := env.Client.Status(ctx, "")
+	if err != nil || s.ClusterVersion >= kvv1.Version6 {
+		return true, ""
+	}
+	return false, " Below cluster version 6, it cannot bring back keys that were put with -ttl."
 }
 
 // revertLines says how to bring the keys of some ranges back to a revision.

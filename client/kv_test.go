@@ -84,11 +84,10 @@ func TestWriteOptions(t *testing.T) {
 	}
 	wantRequest(t, req(), &kvv1.DeleteRequest{Range: &kvv1.Range{From: []byte("a/"), To: []byte("a0")}})
 
-	req = last(m, &kvv1.RevertResponse{Header: m.header()})
-	if r, err := c.Revert(ctx, "k", 5); err != nil || r.KV != nil {
+	if r, err := c.Revert(ctx, "k", 5); err != nil || r.KV != nil || !r.Deleted { // the key did not exist then
 		t.Errorf("%+v, %v", r, err)
 	}
-	wantRequest(t, req(), &kvv1.RevertRequest{Key: []byte("k"), Revision: 5})
+	wantRequest(t, req(), &kvv1.DeleteRequest{Key: []byte("k")})
 	req = last(m, &kvv1.CompactResponse{Header: m.header()})
 	if r, err := c.Compact(ctx, 5); err != nil || r.Member != "n1" {
 		t.Errorf("%+v, %v", r, err)

@@ -186,7 +186,7 @@ func TestUndoNamesLaterWrites(t *testing.T) {
 		}
 		p.types("restore $dir/undo", 0, "delete u/new 1 change u/b -2 +1 add u/a")
 		p.types("put u/1 1; put u/2 1; put u/3 1; put u/4 1; put u/5 1; put u/6 1; restore $dir/undo", 0,
-			"delete u/6 1 delete u/5 1 delete u/4 1 delete u/3 1 delete u/2 1 and 5 more")
+			"delete u/6 1 delete u/5 1 change u/b -2 +1 add u/a 1 add u/c 1 and 5 more")
 	})
 }
 

@@ -185,7 +185,8 @@ func TestQuestionShowsEachKindOfChange(t *testing.T) {
 		person := new(declining)
 		s.shell.Env.Audience, s.shell.Env.Person = command.AtPrompt, person
 		must(t, s.shell, "revert p/ 3 -prefix")
-		for _, want := range []string{"delete  p/order", "change  p/deploy0", "p/gone1", "7 more to change and 1 more to add"} {
+		const others = "8 more, which -dry-run shows: 7 to change and 1 to add"
+		for _, want := range []string{"delete  p/order", "change  p/deploy0", "p/gone1", others} {
 			if !strings.Contains(person.question, want) {
 				t.Errorf("the question lacks %q:\n%s", want, person.question)
 			}

@@ -58,6 +58,7 @@ func (r review) samples() ([]sample, error) {
 // confirm asks whether to apply the plan. It shows some keys of each kind of change, and counts the others.
 func (r review) confirm() (bool, error) {
 	var lines, others []string
+	var hidden uint64
 	if r.env.Audience.IsAsked() {
 		samples, err := r.samples()
 		if err != nil {
@@ -68,12 +69,12 @@ func (r review) confirm() (bool, error) {
 				lines = append(lines, askedLines(d)...)
 			}
 			if more := s.count - uint64(s.shown); more > 0 {
-				others = append(others, fmt.Sprintf("%d more to %s", more, s.kind.Word))
+				others, hidden = append(others, fmt.Sprintf("%d to %s", more, s.kind.Word)), hidden+more
 			}
 		}
 	}
-	if len(others) > 0 {
-		lines = append(lines, "  -dry-run shows "+words.List(others))
+	if hidden > 0 {
+		lines = append(lines, fmt.Sprintf("  and %d more, which -dry-run shows: %s", hidden, words.List(others)))
 	}
 	question := strings.TrimSpace(r.description() + " " + describeLeftOut(r.plan))
 	question += " " + strings.ToUpper(r.verb[:1]) + r.verb[1:] + "?"

@@ -54,6 +54,9 @@ var restore = &command.Command{
 			r.noteOmissions(plan.Backup)
 			run := restoreRun(env, r.planFlags, plan, "restore", describeBackup(plan))
 			run.args, run.sourceFlags = args, flagIf(r.asIs, asIs)
+			if plan.Backup.SavedPlan && strings.HasSuffix(plan.Keys.To, "\x00") { // it ends with the last key of an undo
+				run.written = oneRange(enclosing(plan.Keys))
+			}
 			run.isPiped = isPipe(r.file)
 			return run.run(ctx)
 		}

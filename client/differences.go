@@ -13,8 +13,8 @@ import (
 
 // Difference is a key that was written or deleted after a revision. It may have got its old value back meanwhile.
 //
-// The option By and DifferencesOf select some of the changes, in order to undo them. The revision is then the one before
-// the oldest selected change of the key that the caller can undo, going from the newest to the oldest.
+// The option By and DifferencesOf select some of the changes, in order to undo them. The revision is then the one
+// before the oldest selected change of the key that the caller can undo, going from the newest to the oldest.
 type Difference struct {
 	// Before is the key as it was at that revision; nil if it did not exist.
 	Before *KeyValue

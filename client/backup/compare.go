@@ -84,7 +84,7 @@ type source struct {
 	ifEnded leaserule.Source
 	// origin is the revision that has written the key of the source, if that was in this cluster.
 	origin uint64
-	// taken, unless it is "", is the key that has the value now. The transaction that writes the value deletes that key.
+	// taken, unless it is "", is the key that has the value now. The transaction that writes it deletes that key.
 	taken string
 }
 

@@ -145,7 +145,8 @@ func (r *Reader) nextChange() (savedChange, error) {
 	if l.Delete {
 		s = source{key: key}
 	}
-	return savedChange{pair{source: s}, Difference{ModRevision: l.IfRevision, PrevLease: client.LeaseID(l.IfLease)}}, nil
+	compared := Difference{ModRevision: l.IfRevision, PrevLease: client.LeaseID(l.IfLease)}
+	return savedChange{pair{source: s}, compared}, nil
 }
 
 // resumePlan compares the changes of a saved plan in a range with the store. It reads single keys, because the user of

@@ -196,8 +196,8 @@ func TestPrintedLineFinishesAKilledRevert(t *testing.T) {
 	patient := func(args ...string) *exec.Cmd {
 		return kvCommand(t, env, append(args, "-timeout", mostWait.String())...)
 	}
-	good := finish(t, patient("import", writeDeploy(t, keys, value), "app/"))
-	good.expect(t, print.ExitOK)
+	finish(t, patient("import", writeDeploy(t, keys, value), "app/")).expect(t, print.ExitOK)
+	good := finish(t, patient("put", "deployed", "")) // a large import prints no revision
 	finish(t, patient("delete", "app/", "-prefix", "-y")).expect(t, print.ExitOK)
 
 	proxy.isArmed.Store(true)

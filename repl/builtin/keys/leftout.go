@@ -65,6 +65,10 @@ func describeOverwritten(p *backup.Plan) string {
 	var names []string
 	for _, c := range p.OverwrittenBy {
 		name := syntax.Quote(brief(c.KV.Key, longKey))
+		if c.LeaseEnded { // that is no conflict itself
+			names = append(names, fmt.Sprintf("%s before its lease ended at revision %d", name, c.KV.ModRevision))
+			continue
+		}
 		if c.KV.ModRevision != 0 { // that of a deletion may be compacted
 			name += fmt.Sprintf(" at revision %d", c.KV.ModRevision)
 		}

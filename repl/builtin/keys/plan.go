@@ -19,7 +19,8 @@ import (
 // source with the store. This file has the other steps, which are the same for all: guard, show, apply and report.
 
 // planRules is the part of a help text that these commands share.
-const planRules = "Up to 10,000 changes and 3.5 MiB are one transaction; the name of a key counts twice. If a key is\n" +
+const planRules = "" +
+	"Up to 10,000 changes and 3.5 MiB are one transaction; the name of a key counts twice. If a key is\n" +
 	"left out, the command names it and fails. A script gets the revision for `undo`, or nothing if the\n" +
 	"command has not written exactly one."
 

@@ -26,7 +26,7 @@ func (r *planRun) save(ctx context.Context) error {
 		"Nothing was changed. Run this again where kv can write to the temporary directory, which TMPDIR names.")
 }
 
-// isSourceSafe reports whether the history has the source, and room for all changes of the plan on top of what it holds.
+// isSourceSafe reports whether the history has the source, and room for all changes of the plan besides.
 func (r *planRun) isSourceSafe(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()

@@ -54,7 +54,7 @@ var restore = &command.Command{
 			r.noteOmissions(plan.Backup)
 			run := restoreRun(env, r.planFlags, plan, "restore", describeBackup(plan))
 			run.args, run.sourceFlags = args, flagIf(r.asIs, asIs)
-			if plan.Backup.SavedPlan && strings.HasSuffix(plan.Keys.To, "\x00") { // it ends with the last key of an undo
+			if plan.Backup.SavedPlan && strings.HasSuffix(plan.Keys.To, "\x00") { // as that of an undo does
 				run.written = oneRange(enclosing(plan.Keys))
 			}
 			run.isPiped = isPipe(r.file)

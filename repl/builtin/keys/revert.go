@@ -110,7 +110,7 @@ func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, err
 	run := restoreRun(env, r.planFlags, plan, "revert", source)
 	run.args, run.sourceFlags = r.words(keys, revision)
 	if r.by != "" {
-		run.remark = undoRemark(plan, "These changes are already undone.")
+		run.remark = undoRemark(plan, "These changes are already undone")
 	}
 	return run.run(ctx)
 }

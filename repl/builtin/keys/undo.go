@@ -45,7 +45,7 @@ var Undo = &command.Command{
 			run := restoreRun(env, flags, plan, "undo", fmt.Sprintf("To take back revision %d:", revision))
 			run.args, run.sourceFlags = []string{fmt.Sprint(revision)}, flagIf(*partial, "-partial")
 			run.written, run.reviewed = oneRange(enclosing(plan.Keys)), nil
-			run.remark = undoRemark(plan, fmt.Sprintf("Revision %d is already undone.", revision))
+			run.remark = undoRemark(plan, fmt.Sprintf("Revision %d is already undone", revision))
 			run.acceptsConflicts, plan.AllOrNothing = *partial, !*partial
 			if plan.AllOrNothing && plan.Overwritten > 0 {
 				return nil, refuseOverwritten(run)
@@ -57,13 +57,16 @@ var Undo = &command.Command{
 
 // undoRemark returns the note for a plan that takes back some changes: isUndone if it has nothing to do.
 func undoRemark(p *backup.Plan, isUndone string) string {
+	hasWork := p.Changes()+p.Overwritten+p.Missing+p.Denied+p.Leased > 0
 	switch {
-	case p.Changes()+p.Overwritten+p.Missing+p.Denied+p.Leased == 0:
-		return isUndone
-	case p.Expired > 0:
+	case hasWork && p.Expired > 0:
 		return words.Count(p.Expired, "old value") + " would have expired by now."
+	case hasWork:
+		return ""
+	case p.Expired > 0:
+		return isUndone + ", apart from " + words.Count(p.Expired, "old value") + " whose lease has ended."
 	}
-	return ""
+	return isUndone + "."
 }
 
 func errUndoWhat(env *command.Env) error {

@@ -144,3 +144,15 @@ func TestKeyStaysWithTheLeaseThatItsOwnerRenews(t *testing.T) {
 		expectRun(t, ann, "undo 6 -partial", print.ExitFailed, "lease of another user: p/a/granted")
 	})
 }
+
+func TestEndOfALeaseIsNeitherBlamedNorUndone(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		bob := s.writer("bob")
+		must(t, s.shell, "put p/k 1; put p/k 2")
+		must(t, bob, "put p/k x -ttl 2s")
+		time.Sleep(3 * time.Second)
+		expectRun(t, s.shell, "undo 3", print.ExitFailed, "later write: p/k before its lease ended at revision 5")
+		must(t, bob, "lease grant 1h -id 7; put p/held v -lease 7; lease revoke 7")
+		expectRun(t, s.shell, "revert p/ 6 -prefix -by bob", print.ExitOK, "1 old value whose lease has ended")
+	})
+}

@@ -23,7 +23,7 @@ var honored = map[string][]string{
 	"List":        append([]string{"Stale", "At", "Within"}, listOptions...),
 	"OpList":      listOptions,
 
-	"RangeHistory":  {"After", "By", "Limit", "KeysOnly"},
+	"RangeHistory":  {"After", "By", "Limit", "KeysOnly", "WithGaps"},
 	"Differences":   {"By"},
 	"DifferencesOf": {"CountOnly"},
 

@@ -196,7 +196,7 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 		for l := (client.Lease{}); l.Remaining == l.TTL; time.Sleep(time.Millisecond) {
 			l = mustGet(w.other.LeaseInfo(ctx, lease))
 		}
-		const ofChanges = "After By "
+		const ofChanges = "After By WithGaps "
 		const ofOrder = "WithCount ModifiedBetween CreatedBetween Reverse Sorted Within "
 		const ofList = ofChanges + ofOrder + "KeysOnly CountOnly "
 		const ofKeys = ofOrder + "Stale At AtRevision "
@@ -206,12 +206,10 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 			}
 			return itemsOf(d.All()), nil
 		}
-		var moot []string
-		if w.etcd { // which has neither call
-			moot = []string{
-				"RangeHistory After", "RangeHistory By", "RangeHistory Limit", "RangeHistory KeysOnly",
-				"DifferencesOf CountOnly",
-			}
+		moot := []string{"RangeHistory WithGaps"} // no folder has lost a change
+		if w.etcd {                               // which has neither call
+			moot = append(moot, "RangeHistory After", "RangeHistory By", "RangeHistory Limit", "RangeHistory KeysOnly",
+				"DifferencesOf CountOnly")
 		}
 		tryEachOption(w, "ReadOption", map[string]option{
 			"Stale": client.Stale(), "AtRevision": client.AtRevision(2), "At": client.At("n9"),
@@ -219,7 +217,7 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 			"WithCount": client.WithCount(), "ModifiedBetween": client.ModifiedBetween(4, 0),
 			"CreatedBetween": client.CreatedBetween(0, 2), "Reverse": client.Reverse(),
 			"Sorted": client.Sorted(client.SortByModRevision), "Within": client.Within(client.Prefix("b")),
-			"After": client.After(3), "By": client.By("ann"),
+			"After": client.After(3), "By": client.By("ann"), "WithGaps": client.WithGaps(),
 		}, map[string]optionCall[option]{
 			"Get": {refuses: ofList + "Limit", do: func(_ *world, c *client.Client, opts ...option) (any, error) {
 				r, err := c.Get(ctx, "a", opts...)
@@ -249,7 +247,7 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 				},
 			},
 			"Differences": {
-				refuses: ofKeys + "After Limit KeysOnly CountOnly",
+				refuses: ofKeys + "After WithGaps Limit KeysOnly CountOnly",
 				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
 					return differences(c.Differences(ctx, client.Range{}, 2, opts...))
 				},

@@ -163,6 +163,7 @@ type readConfig struct {
 	at        string
 	author    string
 	after     uint64
+	withGaps  bool
 
 	modified, created [2]uint64 // the first and the last revision
 }
@@ -254,6 +255,12 @@ func By(user string) ReadOption {
 // After leaves the changes up to a revision out of a RangeHistory.
 func After(revision uint64) ReadOption {
 	return func(r *readConfig) { r.set("After", &r.after, revision) }
+}
+
+// WithGaps makes a RangeHistory yield each change that is kept, even if a busy folder of the range has lost later
+// changes. RangeHistory.Losses names such folders. Without this option, the changes begin after the last lost change.
+func WithGaps() ReadOption {
+	return func(r *readConfig) { r.set("WithGaps", &r.withGaps, true) }
 }
 
 type watchConfig struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -14,15 +15,37 @@ import (
 // for one goroutine, except for Close. Iterate it to the end, or close it.
 type RangeHistory struct {
 	Header
-	// Compacted is 0 if no change that was asked for is missing. Otherwise the changes begin after this revision.
+	// Compacted is the revision after which the changes begin, if earlier ones were asked for. Otherwise it is 0.
 	Compacted uint64
+	// Losses are the folders that lack changes which were asked for, the latest loss first. Only WithGaps has any.
+	// No change is missing if there are none and Compacted is 0.
+	Losses []Loss
 
-	pages *pages[kvv1.ChangesResponse]
-	rest  *changesRest
+	partial []uint64 // in ascending order
+	pages   *pages[kvv1.ChangesResponse]
+	rest    *changesRest
+}
+
+// Loss says that the oldest changes of a folder are no longer kept. A folder is a key up to its last slash.
+type Loss struct {
+	// Folder is "" for the keys without a slash.
+	Folder string
+	// IsPrefix says that Folder is only the beginning of the keys that may have lost changes. Either the losses of many
+	// folders were merged, or the user may read only a part of the folder.
+	IsPrefix bool
+	// Revision is that of the last change that is lost.
+	Revision uint64
+}
+
+func lossesOf(first *kvv1.ChangesResponse) (losses []Loss) {
+	for _, m := range first.GetLosses() {
+		losses = append(losses, Loss{string(m.GetFolder()), m.GetPrefix(), m.GetRevision()})
+	}
+	return losses
 }
 
 // RangeHistory reads the changes of a range that are kept; the zero Range is all keys. Its time is bounded as that of
-// List. The options are After, By, Limit and KeysOnly.
+// List. The options are After, By, Limit, KeysOnly and WithGaps. A member before 0.13.0 answers as without WithGaps.
 //
 // Errors: ErrUpgrading below cluster version 6, ErrUnsupported on etcd, and those of List.
 func (c *Client) RangeHistory(ctx context.Context, keys Range, opts ...ReadOption) (*RangeHistory, error) {
@@ -35,13 +58,26 @@ func (c *Client) RangeHistory(ctx context.Context, keys Range, opts ...ReadOptio
 	}
 	req := &kvv1.ChangesRequest{
 		Range: keys.proto(), After: o.after, Author: o.author, Limit: uint64(o.limit), KeysOnly: o.keysOnly,
+		WithGaps: o.withGaps,
 	}
 	p, err := c.openPages[kvv1.ChangesResponse](ctx, readConfig{}, kvv1.KV_Changes_FullMethodName, req)
 	if err != nil {
 		return nil, err
 	}
-	rest := &changesRest{asked: req, revision: p.header.GetRevision(), compacted: p.stream.First.GetCompacted()}
-	return &RangeHistory{Header: headerOf(p.header), Compacted: rest.compacted, pages: p, rest: rest}, nil
+	first := p.stream.First
+	rest := &changesRest{
+		asked: req, revision: p.header.GetRevision(), compacted: first.GetCompacted(), losses: lossesOf(first),
+	}
+	return &RangeHistory{
+		Header: headerOf(p.header), Compacted: rest.compacted, Losses: lossesOf(first),
+		partial: first.GetPartialRevisions(), pages: p, rest: rest,
+	}, nil
+}
+
+// IsPartial reports whether a revision that All yields may have changed more keys of the range than are kept.
+func (h *RangeHistory) IsPartial(revision uint64) bool {
+	_, isPartial := slices.BinarySearch(h.partial, revision)
+	return isPartial
 }
 
 // All yields the changes: the newest revision first, and those of one revision in the order of their keys. It can be
@@ -74,6 +110,7 @@ func (h *RangeHistory) Close() { h.pages.close() }
 type changesRest struct {
 	asked               *kvv1.ChangesRequest
 	revision, compacted uint64   // of the first answer
+	losses              []Loss   // of the first answer
 	last                KeyValue // the last change that was yielded
 	finished            uint64   // the number of revisions before that of last
 }
@@ -92,6 +129,7 @@ func (r *changesRest) isNew(kv KeyValue) bool {
 
 func (r *changesRest) request(kvv1.Consistency) proto.Message {
 	req := proto.CloneOf(r.asked)
+	req.After = max(req.After, r.compacted) // a newer member may have older changes than the first answer has announced
 	req.Revision = cmp.Or(r.last.ModRevision, r.revision)
 	if req.Limit > 0 {
 		req.Limit -= r.finished
@@ -103,6 +141,9 @@ func (r *changesRest) check(first *kvv1.ChangesResponse) error {
 	if compacted := first.GetCompacted(); compacted > r.compacted {
 		return ErrCompacted.Withf("the history was interrupted, and now begins after revision %d", compacted).
 			WithRevision(compacted + 1)
+	}
+	if !slices.Equal(lossesOf(first), r.losses) {
+		return ErrCompacted.Withf("the history was interrupted, and has lost more changes since it began")
 	}
 	return nil
 }

@@ -15,6 +15,8 @@ type CompactedError struct {
 	Oldest uint64
 	// Since is the first time at which the range can be read, as Unix time in nanoseconds; 0 if none is recorded.
 	Since int64
+	// Cause is the loss that keeps the range from reaching further back. It is nil if no key reaches further back.
+	Cause *Loss
 }
 
 func (*CompactedError) Error() string { return ErrCompacted.Error() }
@@ -25,7 +27,11 @@ func (m *Machine) Compacted(r Range) *CompactedError { return m.head.Load().comp
 
 func (s *summary) compacted(r Range) *CompactedError {
 	oldest := s.oldestOf(r)
-	return &CompactedError{oldest, s.firstMoment(oldest - 1).Time}
+	err := &CompactedError{Oldest: oldest, Since: s.firstMoment(oldest - 1).Time}
+	if oldest > s.archiveStart() {
+		err.Cause = &s.lossesAfter(r, oldest-2)[0]
+	}
+	return err
 }
 
 // readableIn is readable for one range, which the archive may let reach further back.
@@ -60,6 +66,10 @@ func (v *View) ChangesAfter(r Range, revision uint64) (iter.Seq[Change], error) 
 	if _, err := v.readableIn(r, revision); err != nil {
 		return nil, err
 	}
+	return v.changesAfter(r, revision), nil
+}
+
+func (v *View) changesAfter(r Range, revision uint64) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		byRevision := func(a, b Change) int { return cmp.Compare(a.Item.ModRevision, b.Item.ModRevision) }
 		if revision != 0 && revision+1 < v.oldest {
@@ -70,7 +80,7 @@ func (v *View) ChangesAfter(r Range, revision uint64) (iter.Seq[Change], error) 
 			}
 		}
 		v.Changes(revision+1, func(c Change) bool { return !r.Contains(c.Item.Key) || yield(c) })
-	}, nil
+	}
 }
 
 // ChangesOf returns all changes that a revision has made. Errors: ErrCompacted, ErrFutureRevision.

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
+	"kv/node/auth"
 	"kv/node/connlimit"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
@@ -28,7 +30,7 @@ func (s *KV) Changes(req *kvv1.ChangesRequest, to grpc.ServerStreamingServer[kvv
 	}
 	defer release()
 	items, more := newestRevisions(items, req.GetLimit())
-	size := 0
+	size := proto.Size(page) // of the losses
 	for _, it := range items {
 		if len(page.Changes) == pageKeys || size >= pageBytes {
 			if err := to.Send(page); err != nil {
@@ -55,10 +57,14 @@ func (s *KV) changes(ctx context.Context, req *kvv1.ChangesRequest) ([]*fsm.Item
 	defer view.Release()
 	keys, after := keysOf(req.GetRange()), max(req.GetAfter(), 1) // revision 1 is the empty store
 	page := &kvv1.ChangesResponse{Header: s.viewHeader(view, 0)}
-	if reach := view.Reach(keys); reach > after {
+	reach := view.Reach(keys)
+	if req.GetWithGaps() {
+		reach = view.KeptAfter()
+	}
+	if reach > after {
 		after, page.Compacted = reach, reach
 	}
-	changes, err := view.ChangesAfter(keys, after)
+	changes, err := view.KeptChanges(keys, after)
 	if err != nil {
 		return nil, nil, StateError(s.Machine, err)
 	}
@@ -70,6 +76,10 @@ func (s *KV) changes(ctx context.Context, req *kvv1.ChangesRequest) ([]*fsm.Item
 		if req.GetAuthor() == "" || c.Item.Author() == req.GetAuthor() {
 			items = append(items, c.Item)
 		}
+	}
+	if losses := view.LossesAfter(keys, after); len(losses) > 0 { // there are none after the reach of the range
+		page.Losses = lossMessages(auth.CallerOf(ctx), keys, losses)
+		page.PartialRevisions = partialRevisions(view, items, losses[0].Revision)
 	}
 	return items, page, nil
 }

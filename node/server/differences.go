@@ -69,7 +69,7 @@ func (s *KV) differences(
 		found, unchanged, err = view.Differences(keys, req.GetAfter(), req.GetRevision(), req.GetAuthor(), by)
 	}
 	if err != nil {
-		return nil, nil, StateError(s.Machine, err)
+		return nil, nil, s.readError(ctx, err)
 	}
 	if req.GetNextOnly() {
 		found = slices.DeleteFunc(found, func(d fsm.Difference) bool { return !keys.Contains(d.Last.Key) })

@@ -60,7 +60,7 @@ func StateError(m *fsm.Machine, err error) error {
 }
 
 // errCompacted returns the refusal of a read, which says how far back its keys can be read.
-func errCompacted(reach *fsm.CompactedError) error {
+func errCompacted(reach *fsm.CompactedError) *kverr.Error {
 	text := fmt.Sprintf("the revision was compacted: the history begins at revision %d", reach.Oldest)
 	if reach.Since != 0 {
 		text += " for these keys, and reaches back to " + clockText(reach.Since)

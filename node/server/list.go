@@ -88,7 +88,7 @@ func (s *KV) list(req *kvv1.ListRequest, freshness *kvv1.Freshness, to grpc.Serv
 	defer view.Release()
 	keys, err := view.KeysIn(rangeOf(req), req.GetRevision())
 	if err != nil {
-		return nil, false, nil, StateError(s.Machine, err)
+		return nil, false, nil, s.readError(ctx, err)
 	}
 	page = &kvv1.ListResponse{Header: s.viewHeader(view, req.GetRevision()), Freshness: freshness}
 	first := page

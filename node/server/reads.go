@@ -85,5 +85,5 @@ func (s *KV) readView(ctx context.Context, c *call, freshness *kvv1.Freshness) e
 			c.response = &kvv1.GetResponse{Kv: keys.Get(req.GetKey()).Message(false), Freshness: freshness}
 		}
 	}
-	return StateError(s.Machine, err)
+	return s.readError(ctx, err)
 }

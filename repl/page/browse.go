@@ -33,6 +33,7 @@ type headLine struct {
 type listHead struct {
 	Argument    string `json:"argument,omitempty"`    // the key of a history, as a command must have it
 	Compacted   uint64 `json:"compacted,omitempty"`   // see client.RangeHistory
+	Losses      string `json:"losses,omitempty"`      // a sentence that names the folders which have lost changes
 	Unsupported bool   `json:"unsupported,omitempty"` // the cluster cannot tell the changes of a prefix
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/keyspace"
 )
 
 // mostNamed is how many of the keys that a revision has put are named, and how many of those that it has deleted.
@@ -18,6 +19,7 @@ type folderRevision struct {
 	By       string    `json:"modified_by,omitempty"`
 	Put      namedKeys `json:"put"`
 	Deleted  namedKeys `json:"deleted"`
+	Partial  bool      `json:"partial,omitempty"` // see client.RangeHistory.IsPartial
 }
 
 // namedKeys counts keys, and names the first of them.
@@ -44,7 +46,8 @@ func (r *folderRevision) add(c client.Change) {
 // sendChanges sends a head, and then the newest revisions of a prefix. It does not run `history -prefix`, whose lines
 // have every key with its value.
 func sendChanges(ctx context.Context, c *client.Client, q query, send func(any) error) error {
-	found, err := c.RangeHistory(ctx, client.Prefix(string(q.Word)), client.Limit(q.Limit), client.KeysOnly())
+	keys := client.Prefix(string(q.Word))
+	found, err := c.RangeHistory(ctx, keys, client.Limit(q.Limit), client.KeysOnly(), client.WithGaps())
 	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrUpgrading) {
 		return send(headLine{listHead{Unsupported: true}})
 	}
@@ -52,7 +55,11 @@ func sendChanges(ctx context.Context, c *client.Client, q query, send func(any) 
 		return err
 	}
 	defer found.Close()
-	if err := send(headLine{listHead{Compacted: found.Compacted}}); err != nil {
+	head := listHead{Compacted: found.Compacted}
+	if len(found.Losses) > 0 {
+		head.Losses = "Older changes are lost " + keyspace.DescribeLosses(found.Losses) + "."
+	}
+	if err := send(headLine{head}); err != nil {
 		return err
 	}
 	var r folderRevision
@@ -67,6 +74,7 @@ func sendChanges(ctx context.Context, c *client.Client, q query, send func(any) 
 			r = folderRevision{}
 		}
 		r.add(change)
+		r.Partial = found.IsPartial(r.Revision)
 	}
 	if r.Revision == 0 {
 		return nil

@@ -35,13 +35,17 @@ func orPanic[T any](v T, err error) T {
 }
 
 // securedNode starts a secured cluster of one node. login adds a user, and returns a shell of that user.
-func securedNode(t *testing.T, maxVersion uint32) (login func(name string, grants client.Grants) *script.Session) {
+func securedNode(t *testing.T, tune ...func(*node.Config)) (login func(string, client.Grants) *script.Session) {
 	ctx, dir := t.Context(), t.TempDir()
 	listen := func() net.Listener { return orPanic(net.Listen("tcp", "127.0.0.1:0")) }
-	n := orPanic(node.Open(node.Config{
-		Name: "n1", Bootstrap: true, Secure: true, MaxClusterVersion: maxVersion, DataDir: t.TempDir(),
+	cfg := node.Config{
+		Name: "n1", Bootstrap: true, Secure: true, DataDir: t.TempDir(),
 		KVListener: listen(), RaftListener: listen(), SegmentBytes: testsched.SegmentBytes,
-	}))
+	}
+	for _, f := range tune {
+		f(&cfg)
+	}
+	n := orPanic(node.Open(cfg))
 	t.Cleanup(n.Kill)
 	addresses := []string{n.KVAddress()}
 	dial := func(credentials string) *client.Client {
@@ -87,7 +91,7 @@ func commandButton(list, end string) string {
 func TestPageTakesBackOneRevision(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
-	login := securedNode(t, 0)
+	login := securedNode(t)
 	deploy, pricing := login("deploy", shopGrants), login("pricing", shopGrants)
 	mustRun(t, pricing, "put shop/tea 3; put shop/milk 1")
 	mustRun(t, deploy, "txn 'put shop/tea 30; delete shop/milk'")
@@ -115,6 +119,25 @@ func TestPageTakesBackOneRevision(t *testing.T) {
 
 	w.succeeds(t, "compact 6 -y; put shop/tea 4")
 	w.shows("#changes [role=status]", "^Older changes are gone: the history begins after revision 5")
+}
+
+// TestPageNamesLostChanges: a quiet folder keeps its changes in the list, although a busy one beside it has lost some.
+func TestPageNamesLostChanges(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	login := securedNode(t, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes = 5, 20_000 })
+	deploy := login("deploy", shopGrants)
+	mustRun(t, deploy, "put shop/prices/tea 30; txn 'put shop/prices/milk 10; put shop/visits/n 0'")
+	for range 12 {
+		mustRun(t, deploy, "put shop/visits/n "+strings.Repeat("x", 2000))
+	}
+	w := openKeys(t, deploy)
+	w.Click(button("#found ul", "shop/"))
+	w.shows("#changes [role=status]", `Older changes are lost in shop/visits/ up to revision \d+\.`)
+	w.shows("#changes li:last-child", `^2 · \S+ by deployput shop/prices/teaTake back`)
+	w.shows("#changes li:nth-last-child(2)", `put shop/prices/milkOther changes of this revision are lost\.$`)
+	w.Eval[any](`document.querySelector("#changes [role=status]").scrollIntoView()`)
+	w.saveScreenshot(t, "lost-changes")
 }
 
 // TestPagePutsBackAVersion: the button asks first, and its key is never a flag, a wildcard or a command.
@@ -162,7 +185,7 @@ func (v visitor) changesOf(prefix string) string {
 // TestChangesNeedAGrant: a revision shows only its keys in the folder, and another folder shows nothing.
 func TestChangesNeedAGrant(t *testing.T) {
 	t.Parallel()
-	login := securedNode(t, 0)
+	login := securedNode(t)
 	mustRun(t, login("olga", client.Grants{Admin: true}), "txn 'put shop/a 1; put secret/b 2'; put secret/b 3")
 	v := visit(t, login("pricing", shopGrants))
 	const want = `"modified_by":"olga","put":{"count":1,"first":["c2hvcC9h"]},"deleted":{"count":0}}` + "\n"
@@ -179,7 +202,8 @@ func TestChangesNeedAGrant(t *testing.T) {
 
 func TestChangesBelowVersion6(t *testing.T) {
 	t.Parallel()
-	v := visit(t, securedNode(t, kvv1.Version5)("pricing", shopGrants))
+	login := securedNode(t, func(c *node.Config) { c.MaxClusterVersion = kvv1.Version5 })
+	v := visit(t, login("pricing", shopGrants))
 	if got := v.changesOf("shop/"); got != `{"head":{"unsupported":true}}`+"\n" {
 		t.Errorf("the changes are %s", got)
 	}

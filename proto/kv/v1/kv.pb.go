@@ -289,7 +289,10 @@ type ChangesRequest struct {
 	// The maximum number of revisions; 0 for no limit.
 	Limit uint64 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
 	// Leave the values out.
-	KeysOnly      bool `protobuf:"varint,6,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	KeysOnly bool `protobuf:"varint,6,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	// Send each change that is kept, even if another folder of the range has lost later changes. Without this field, the
+	// answer has no gaps, and begins after the last lost change. Members before 0.13.0 ignore the field.
+	WithGaps      bool `protobuf:"varint,7,opt,name=with_gaps,json=withGaps,proto3" json:"with_gaps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -366,17 +369,30 @@ func (x *ChangesRequest) GetKeysOnly() bool {
 	return false
 }
 
+func (x *ChangesRequest) GetWithGaps() bool {
+	if x != nil {
+		return x.WithGaps
+	}
+	return false
+}
+
 type ChangesResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Header  *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Changes []*Change              `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
 	// If not 0, changes of the range up to this revision are compacted, and the request would have covered some of them.
-	// Set on the first page.
+	// The answer has no change up to this revision. Set on the first page.
 	Compacted uint64 `protobuf:"varint,3,opt,name=compacted,proto3" json:"compacted,omitempty"`
 	// There are more revisions than the limit. Set on the last page.
-	More          bool `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	More bool `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
+	// The next two fields are set on the first page, and only for with_gaps.
+	//
+	// The folders that have lost changes which the request would have covered, the latest loss first.
+	Losses []*Loss `protobuf:"bytes,5,rep,name=losses,proto3" json:"losses,omitempty"`
+	// The revisions of the answer that have lost some changes, which may have been in the range. In ascending order.
+	PartialRevisions []uint64 `protobuf:"varint,6,rep,packed,name=partial_revisions,json=partialRevisions,proto3" json:"partial_revisions,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ChangesResponse) Reset() {
@@ -437,6 +453,85 @@ func (x *ChangesResponse) GetMore() bool {
 	return false
 }
 
+func (x *ChangesResponse) GetLosses() []*Loss {
+	if x != nil {
+		return x.Losses
+	}
+	return nil
+}
+
+func (x *ChangesResponse) GetPartialRevisions() []uint64 {
+	if x != nil {
+		return x.PartialRevisions
+	}
+	return nil
+}
+
+// Loss says that the archive has dropped the oldest changes of a folder. A folder is a key up to its last slash.
+type Loss struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty for the keys without a slash.
+	Folder []byte `protobuf:"bytes,1,opt,name=folder,proto3" json:"folder,omitempty"`
+	// folder is only the beginning of the keys that may have lost changes. Either the member has merged the losses of
+	// many folders, or the caller may read only a part of the folder.
+	Prefix bool `protobuf:"varint,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The revision of the last change that is lost.
+	Revision      uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Loss) Reset() {
+	*x = Loss{}
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Loss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Loss) ProtoMessage() {}
+
+func (x *Loss) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Loss.ProtoReflect.Descriptor instead.
+func (*Loss) Descriptor() ([]byte, []int) {
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Loss) GetFolder() []byte {
+	if x != nil {
+		return x.Folder
+	}
+	return nil
+}
+
+func (x *Loss) GetPrefix() bool {
+	if x != nil {
+		return x.Prefix
+	}
+	return false
+}
+
+func (x *Loss) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type DifferencesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Absent for all keys.
@@ -463,7 +558,7 @@ type DifferencesRequest struct {
 
 func (x *DifferencesRequest) Reset() {
 	*x = DifferencesRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -475,7 +570,7 @@ func (x *DifferencesRequest) String() string {
 func (*DifferencesRequest) ProtoMessage() {}
 
 func (x *DifferencesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[5]
+	mi := &file_kv_v1_kv_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -488,7 +583,7 @@ func (x *DifferencesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DifferencesRequest.ProtoReflect.Descriptor instead.
 func (*DifferencesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DifferencesRequest) GetRange() *Range {
@@ -550,7 +645,7 @@ type DifferencesResponse struct {
 
 func (x *DifferencesResponse) Reset() {
 	*x = DifferencesResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_kv_v1_kv_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -562,7 +657,7 @@ func (x *DifferencesResponse) String() string {
 func (*DifferencesResponse) ProtoMessage() {}
 
 func (x *DifferencesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[6]
+	mi := &file_kv_v1_kv_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -575,7 +670,7 @@ func (x *DifferencesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DifferencesResponse.ProtoReflect.Descriptor instead.
 func (*DifferencesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DifferencesResponse) GetHeader() *Header {
@@ -645,7 +740,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_kv_v1_kv_proto_msgTypes[7]
+	mi := &file_kv_v1_kv_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +752,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[7]
+	mi := &file_kv_v1_kv_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +765,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Difference) GetBefore() *KeyValue {
@@ -735,7 +830,7 @@ type RevisionAtRequest struct {
 
 func (x *RevisionAtRequest) Reset() {
 	*x = RevisionAtRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[8]
+	mi := &file_kv_v1_kv_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -747,7 +842,7 @@ func (x *RevisionAtRequest) String() string {
 func (*RevisionAtRequest) ProtoMessage() {}
 
 func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[8]
+	mi := &file_kv_v1_kv_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -760,7 +855,7 @@ func (x *RevisionAtRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAtRequest.ProtoReflect.Descriptor instead.
 func (*RevisionAtRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RevisionAtRequest) GetWhen() isRevisionAtRequest_When {
@@ -818,7 +913,7 @@ type RevisionAtResponse struct {
 
 func (x *RevisionAtResponse) Reset() {
 	*x = RevisionAtResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[9]
+	mi := &file_kv_v1_kv_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +925,7 @@ func (x *RevisionAtResponse) String() string {
 func (*RevisionAtResponse) ProtoMessage() {}
 
 func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[9]
+	mi := &file_kv_v1_kv_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +938,7 @@ func (x *RevisionAtResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionAtResponse.ProtoReflect.Descriptor instead.
 func (*RevisionAtResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevisionAtResponse) GetHeader() *Header {
@@ -892,7 +987,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_v1_kv_proto_msgTypes[10]
+	mi := &file_kv_v1_kv_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -904,7 +999,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[10]
+	mi := &file_kv_v1_kv_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -917,7 +1012,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{10}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchRequest) GetKey() []byte {
@@ -997,7 +1092,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_v1_kv_proto_msgTypes[11]
+	mi := &file_kv_v1_kv_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1009,7 +1104,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_kv_proto_msgTypes[11]
+	mi := &file_kv_v1_kv_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1022,7 +1117,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_kv_proto_rawDescGZIP(), []int{11}
+	return file_kv_v1_kv_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatchResponse) GetHeader() *Header {
@@ -1068,19 +1163,26 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12'\n" +
 	"\x0foldest_revision\x18\x03 \x01(\x04R\x0eoldestRevision\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x12.\n" +
-	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"\xb1\x01\n" +
+	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"\xce\x01\n" +
 	"\x0eChangesRequest\x12\"\n" +
 	"\x05range\x18\x01 \x01(\v2\f.kv.v1.RangeR\x05range\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06author\x18\x04 \x01(\tR\x06author\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\x04R\x05limit\x12\x1b\n" +
-	"\tkeys_only\x18\x06 \x01(\bR\bkeysOnly\"\x93\x01\n" +
+	"\tkeys_only\x18\x06 \x01(\bR\bkeysOnly\x12\x1b\n" +
+	"\twith_gaps\x18\a \x01(\bR\bwithGaps\"\xe5\x01\n" +
 	"\x0fChangesResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x1c\n" +
 	"\tcompacted\x18\x03 \x01(\x04R\tcompacted\x12\x12\n" +
-	"\x04more\x18\x04 \x01(\bR\x04more\"\xbe\x01\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\x12#\n" +
+	"\x06losses\x18\x05 \x03(\v2\v.kv.v1.LossR\x06losses\x12+\n" +
+	"\x11partial_revisions\x18\x06 \x03(\x04R\x10partialRevisions\"R\n" +
+	"\x04Loss\x12\x16\n" +
+	"\x06folder\x18\x01 \x01(\fR\x06folder\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\"\xbe\x01\n" +
 	"\x12DifferencesRequest\x12\"\n" +
 	"\x05range\x18\x01 \x01(\v2\f.kv.v1.RangeR\x05range\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1a\n" +
@@ -1160,7 +1262,7 @@ func file_kv_v1_kv_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_kv_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_kv_v1_kv_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_kv_v1_kv_proto_goTypes = []any{
 	(Change_Kind)(0),            // 0: kv.v1.Change.Kind
 	(*Change)(nil),              // 1: kv.v1.Change
@@ -1168,89 +1270,91 @@ var file_kv_v1_kv_proto_goTypes = []any{
 	(*HistoryResponse)(nil),     // 3: kv.v1.HistoryResponse
 	(*ChangesRequest)(nil),      // 4: kv.v1.ChangesRequest
 	(*ChangesResponse)(nil),     // 5: kv.v1.ChangesResponse
-	(*DifferencesRequest)(nil),  // 6: kv.v1.DifferencesRequest
-	(*DifferencesResponse)(nil), // 7: kv.v1.DifferencesResponse
-	(*Difference)(nil),          // 8: kv.v1.Difference
-	(*RevisionAtRequest)(nil),   // 9: kv.v1.RevisionAtRequest
-	(*RevisionAtResponse)(nil),  // 10: kv.v1.RevisionAtResponse
-	(*WatchRequest)(nil),        // 11: kv.v1.WatchRequest
-	(*WatchResponse)(nil),       // 12: kv.v1.WatchResponse
-	(*KeyValue)(nil),            // 13: kv.v1.KeyValue
-	(Consistency)(0),            // 14: kv.v1.Consistency
-	(*Header)(nil),              // 15: kv.v1.Header
-	(*Freshness)(nil),           // 16: kv.v1.Freshness
-	(*Range)(nil),               // 17: kv.v1.Range
-	(*PutRequest)(nil),          // 18: kv.v1.PutRequest
-	(*GetRequest)(nil),          // 19: kv.v1.GetRequest
-	(*DeleteRequest)(nil),       // 20: kv.v1.DeleteRequest
-	(*ListRequest)(nil),         // 21: kv.v1.ListRequest
-	(*TxnRequest)(nil),          // 22: kv.v1.TxnRequest
-	(*RevertRequest)(nil),       // 23: kv.v1.RevertRequest
-	(*CompactRequest)(nil),      // 24: kv.v1.CompactRequest
-	(*StreamRequest)(nil),       // 25: kv.v1.StreamRequest
-	(*PutResponse)(nil),         // 26: kv.v1.PutResponse
-	(*GetResponse)(nil),         // 27: kv.v1.GetResponse
-	(*DeleteResponse)(nil),      // 28: kv.v1.DeleteResponse
-	(*ListResponse)(nil),        // 29: kv.v1.ListResponse
-	(*TxnResponse)(nil),         // 30: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 31: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 32: kv.v1.CompactResponse
-	(*StreamResponse)(nil),      // 33: kv.v1.StreamResponse
+	(*Loss)(nil),                // 6: kv.v1.Loss
+	(*DifferencesRequest)(nil),  // 7: kv.v1.DifferencesRequest
+	(*DifferencesResponse)(nil), // 8: kv.v1.DifferencesResponse
+	(*Difference)(nil),          // 9: kv.v1.Difference
+	(*RevisionAtRequest)(nil),   // 10: kv.v1.RevisionAtRequest
+	(*RevisionAtResponse)(nil),  // 11: kv.v1.RevisionAtResponse
+	(*WatchRequest)(nil),        // 12: kv.v1.WatchRequest
+	(*WatchResponse)(nil),       // 13: kv.v1.WatchResponse
+	(*KeyValue)(nil),            // 14: kv.v1.KeyValue
+	(Consistency)(0),            // 15: kv.v1.Consistency
+	(*Header)(nil),              // 16: kv.v1.Header
+	(*Freshness)(nil),           // 17: kv.v1.Freshness
+	(*Range)(nil),               // 18: kv.v1.Range
+	(*PutRequest)(nil),          // 19: kv.v1.PutRequest
+	(*GetRequest)(nil),          // 20: kv.v1.GetRequest
+	(*DeleteRequest)(nil),       // 21: kv.v1.DeleteRequest
+	(*ListRequest)(nil),         // 22: kv.v1.ListRequest
+	(*TxnRequest)(nil),          // 23: kv.v1.TxnRequest
+	(*RevertRequest)(nil),       // 24: kv.v1.RevertRequest
+	(*CompactRequest)(nil),      // 25: kv.v1.CompactRequest
+	(*StreamRequest)(nil),       // 26: kv.v1.StreamRequest
+	(*PutResponse)(nil),         // 27: kv.v1.PutResponse
+	(*GetResponse)(nil),         // 28: kv.v1.GetResponse
+	(*DeleteResponse)(nil),      // 29: kv.v1.DeleteResponse
+	(*ListResponse)(nil),        // 30: kv.v1.ListResponse
+	(*TxnResponse)(nil),         // 31: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 32: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 33: kv.v1.CompactResponse
+	(*StreamResponse)(nil),      // 34: kv.v1.StreamResponse
 }
 var file_kv_v1_kv_proto_depIdxs = []int32{
 	0,  // 0: kv.v1.Change.kind:type_name -> kv.v1.Change.Kind
-	13, // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
-	13, // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
-	14, // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
-	15, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
+	14, // 1: kv.v1.Change.kv:type_name -> kv.v1.KeyValue
+	14, // 2: kv.v1.Change.prev:type_name -> kv.v1.KeyValue
+	15, // 3: kv.v1.HistoryRequest.consistency:type_name -> kv.v1.Consistency
+	16, // 4: kv.v1.HistoryResponse.header:type_name -> kv.v1.Header
 	1,  // 5: kv.v1.HistoryResponse.changes:type_name -> kv.v1.Change
-	16, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
-	17, // 7: kv.v1.ChangesRequest.range:type_name -> kv.v1.Range
-	15, // 8: kv.v1.ChangesResponse.header:type_name -> kv.v1.Header
+	17, // 6: kv.v1.HistoryResponse.freshness:type_name -> kv.v1.Freshness
+	18, // 7: kv.v1.ChangesRequest.range:type_name -> kv.v1.Range
+	16, // 8: kv.v1.ChangesResponse.header:type_name -> kv.v1.Header
 	1,  // 9: kv.v1.ChangesResponse.changes:type_name -> kv.v1.Change
-	17, // 10: kv.v1.DifferencesRequest.range:type_name -> kv.v1.Range
-	15, // 11: kv.v1.DifferencesResponse.header:type_name -> kv.v1.Header
-	8,  // 12: kv.v1.DifferencesResponse.differences:type_name -> kv.v1.Difference
-	13, // 13: kv.v1.Difference.before:type_name -> kv.v1.KeyValue
-	1,  // 14: kv.v1.Difference.last:type_name -> kv.v1.Change
-	1,  // 15: kv.v1.Difference.detached:type_name -> kv.v1.Change
-	1,  // 16: kv.v1.Difference.selected:type_name -> kv.v1.Change
-	15, // 17: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
-	17, // 18: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
-	14, // 19: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
-	15, // 20: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
-	1,  // 21: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
-	18, // 22: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
-	19, // 23: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
-	20, // 24: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
-	21, // 25: kv.v1.KV.List:input_type -> kv.v1.ListRequest
-	22, // 26: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
-	2,  // 27: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
-	4,  // 28: kv.v1.KV.Changes:input_type -> kv.v1.ChangesRequest
-	6,  // 29: kv.v1.KV.Differences:input_type -> kv.v1.DifferencesRequest
-	9,  // 30: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
-	23, // 31: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
-	24, // 32: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
-	11, // 33: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
-	25, // 34: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
-	26, // 35: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
-	27, // 36: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
-	28, // 37: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
-	29, // 38: kv.v1.KV.List:output_type -> kv.v1.ListResponse
-	30, // 39: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
-	3,  // 40: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
-	5,  // 41: kv.v1.KV.Changes:output_type -> kv.v1.ChangesResponse
-	7,  // 42: kv.v1.KV.Differences:output_type -> kv.v1.DifferencesResponse
-	10, // 43: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
-	31, // 44: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
-	32, // 45: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
-	12, // 46: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
-	33, // 47: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
-	35, // [35:48] is the sub-list for method output_type
-	22, // [22:35] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	6,  // 10: kv.v1.ChangesResponse.losses:type_name -> kv.v1.Loss
+	18, // 11: kv.v1.DifferencesRequest.range:type_name -> kv.v1.Range
+	16, // 12: kv.v1.DifferencesResponse.header:type_name -> kv.v1.Header
+	9,  // 13: kv.v1.DifferencesResponse.differences:type_name -> kv.v1.Difference
+	14, // 14: kv.v1.Difference.before:type_name -> kv.v1.KeyValue
+	1,  // 15: kv.v1.Difference.last:type_name -> kv.v1.Change
+	1,  // 16: kv.v1.Difference.detached:type_name -> kv.v1.Change
+	1,  // 17: kv.v1.Difference.selected:type_name -> kv.v1.Change
+	16, // 18: kv.v1.RevisionAtResponse.header:type_name -> kv.v1.Header
+	18, // 19: kv.v1.WatchRequest.range:type_name -> kv.v1.Range
+	15, // 20: kv.v1.WatchRequest.consistency:type_name -> kv.v1.Consistency
+	16, // 21: kv.v1.WatchResponse.header:type_name -> kv.v1.Header
+	1,  // 22: kv.v1.WatchResponse.changes:type_name -> kv.v1.Change
+	19, // 23: kv.v1.KV.Put:input_type -> kv.v1.PutRequest
+	20, // 24: kv.v1.KV.Get:input_type -> kv.v1.GetRequest
+	21, // 25: kv.v1.KV.Delete:input_type -> kv.v1.DeleteRequest
+	22, // 26: kv.v1.KV.List:input_type -> kv.v1.ListRequest
+	23, // 27: kv.v1.KV.Txn:input_type -> kv.v1.TxnRequest
+	2,  // 28: kv.v1.KV.History:input_type -> kv.v1.HistoryRequest
+	4,  // 29: kv.v1.KV.Changes:input_type -> kv.v1.ChangesRequest
+	7,  // 30: kv.v1.KV.Differences:input_type -> kv.v1.DifferencesRequest
+	10, // 31: kv.v1.KV.RevisionAt:input_type -> kv.v1.RevisionAtRequest
+	24, // 32: kv.v1.KV.Revert:input_type -> kv.v1.RevertRequest
+	25, // 33: kv.v1.KV.Compact:input_type -> kv.v1.CompactRequest
+	12, // 34: kv.v1.KV.Watch:input_type -> kv.v1.WatchRequest
+	26, // 35: kv.v1.KV.Stream:input_type -> kv.v1.StreamRequest
+	27, // 36: kv.v1.KV.Put:output_type -> kv.v1.PutResponse
+	28, // 37: kv.v1.KV.Get:output_type -> kv.v1.GetResponse
+	29, // 38: kv.v1.KV.Delete:output_type -> kv.v1.DeleteResponse
+	30, // 39: kv.v1.KV.List:output_type -> kv.v1.ListResponse
+	31, // 40: kv.v1.KV.Txn:output_type -> kv.v1.TxnResponse
+	3,  // 41: kv.v1.KV.History:output_type -> kv.v1.HistoryResponse
+	5,  // 42: kv.v1.KV.Changes:output_type -> kv.v1.ChangesResponse
+	8,  // 43: kv.v1.KV.Differences:output_type -> kv.v1.DifferencesResponse
+	11, // 44: kv.v1.KV.RevisionAt:output_type -> kv.v1.RevisionAtResponse
+	32, // 45: kv.v1.KV.Revert:output_type -> kv.v1.RevertResponse
+	33, // 46: kv.v1.KV.Compact:output_type -> kv.v1.CompactResponse
+	13, // 47: kv.v1.KV.Watch:output_type -> kv.v1.WatchResponse
+	34, // 48: kv.v1.KV.Stream:output_type -> kv.v1.StreamResponse
+	36, // [36:49] is the sub-list for method output_type
+	23, // [23:36] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_kv_proto_init() }
@@ -1259,7 +1363,7 @@ func file_kv_v1_kv_proto_init() {
 		return
 	}
 	file_kv_v1_operation_proto_init()
-	file_kv_v1_kv_proto_msgTypes[8].OneofWrappers = []any{
+	file_kv_v1_kv_proto_msgTypes[9].OneofWrappers = []any{
 		(*RevisionAtRequest_Time)(nil),
 		(*RevisionAtRequest_Ago)(nil),
 	}
@@ -1269,7 +1373,7 @@ func file_kv_v1_kv_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_kv_proto_rawDesc), len(file_kv_v1_kv_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

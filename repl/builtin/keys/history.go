@@ -48,7 +48,8 @@ var history = &command.Command{
 		"is compacted. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs. If the\n" +
 		"values do not fit in a table, a terminal shows what each version has changed, as `compare` does.\n\n" +
 		"With -prefix, a person sees one line for each revision, and -limit counts revisions. Scripts get a line\n" +
-		"for each key. `undo REV` takes a revision back.",
+		"for each key. `undo REV` takes a revision back. The list has each change that is kept, and kv names the\n" +
+		"folders that have lost some. With -since, it then fails if a lost change may be after that time.",
 	Example:      "history greeting -limit 10",
 	MoreExamples: []string{"history user/ -prefix -since 1h", "history user/ -prefix -by deploy"},
 	New: func(f *flag.FlagSet) command.Run {

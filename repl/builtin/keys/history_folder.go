@@ -5,9 +5,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
+	"strings"
 
 	"kv/client"
 	"kv/internal/words"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/keyspace"
 	"kv/repl/print"
@@ -31,7 +34,7 @@ func (h folderHistory) read(ctx context.Context, env *command.Env, prefix string
 	if err != nil && !errors.Is(err, client.ErrCompacted) { // a time before the history stands for all that is kept
 		return nil, err
 	}
-	options := []client.ReadOption{client.After(after), client.By(h.by), client.Limit(limit)}
+	options := []client.ReadOption{client.After(after), client.By(h.by), client.Limit(limit), client.WithGaps()}
 	if env.Screen {
 		options = append(options, client.KeysOnly())
 	}
@@ -39,19 +42,67 @@ func (h folderHistory) read(ctx context.Context, env *command.Env, prefix string
 	if err != nil {
 		return nil, explainAuthor(explainDenied(ctx, env, err))
 	}
-	return folderChanges(func(yield func(change, error) bool) {
+	return folderChanges(func(yield func(folderChange, error) bool) {
+		isEmpty := true
 		for c, err := range found.All() {
-			if !yield(changeOf(c), err) || err != nil {
+			isEmpty = false
+			if !yield(folderChange{changeOf(c), found.IsPartial(c.KV.ModRevision)}, err) || err != nil {
 				return
 			}
 		}
-		switch {
-		case found.More():
+		if found.More() {
 			noteMore(env, "revisions")
-		case found.Compacted != 0:
-			env.Note("Older changes are gone: the history of this prefix begins after revision %d.", found.Compacted)
+		}
+		var err error
+		if isEmpty && h.by != "" {
+			err = explainNoChanges(ctx, env, h.by)
+		}
+		if err == nil {
+			err = h.reportLosses(env, found)
+		}
+		if err != nil {
+			yield(folderChange{}, err)
 		}
 	}), nil
+}
+
+// reportLosses says which changes a list lacks. With -since, those changes were asked for, so it returns an error.
+func (h folderHistory) reportLosses(env *command.Env, found *client.RangeHistory) error {
+	if h.since.time == nil {
+		if len(found.Losses) > 0 {
+			env.Note("Older changes are lost %s.", keyspace.DescribeLosses(found.Losses))
+		}
+		if found.Compacted != 0 && !found.More() {
+			env.Note("Older changes are gone: the history of this prefix begins after revision %d.", found.Compacted)
+		}
+		return nil
+	}
+	var reasons []string
+	if len(found.Losses) > 0 {
+		reasons = append(reasons, "changes are lost "+keyspace.DescribeLosses(found.Losses))
+	}
+	if found.Compacted != 0 {
+		reasons = append(reasons, fmt.Sprintf("the history begins after revision %d", found.Compacted))
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	err := client.ErrCompacted.Withf("not all changes since that time are kept: %s", strings.Join(reasons, ", and "))
+	return kverr.Advise(err, "The list is not complete. For a complete one, give a later time or a narrower prefix.")
+}
+
+// explainNoChanges tells why -by has found no change. It returns an error if the name is certainly that of no user,
+// which only an admin can see.
+func explainNoChanges(ctx context.Context, env *command.Env, name string) error {
+	users, _ := env.Client.Users(ctx) // without them, the name may still be right
+	isUser := slices.ContainsFunc(users, func(u client.User) bool { return u.Name == name })
+	seesAllUsers := len(users) > 1 || (len(users) == 1 && users[0].Admin)
+	isBuiltIn := strings.HasPrefix(name, "(") // (member) and (lease) are authors, but no users
+	if !isUser && seesAllUsers && !isBuiltIn {
+		return client.ErrUserNotFound.Withf("there is no user %s, and no change has that author", syntax.Quote(name))
+	}
+	env.Note("No change has the author %s. Without -by, each change shows its author.", syntax.Quote(name))
+	return nil
 }
 
 // offerFolder adds to the error about a key without versions the line that shows the changes below it, if there are
@@ -64,7 +115,8 @@ func offerFolder(ctx context.Context, env *command.Env, key string, err error) e
 		prefix += keyspace.Separator
 	}
 	if prefix != key { // a name without a separator may well be a key that does not exist
-		found, failure := env.Client.RangeHistory(ctx, client.Prefix(prefix), client.Limit(1), client.KeysOnly())
+		options := []client.ReadOption{client.Limit(1), client.KeysOnly(), client.WithGaps()}
+		found, failure := env.Client.RangeHistory(ctx, client.Prefix(prefix), options...)
 		if failure != nil {
 			return err
 		}
@@ -82,7 +134,13 @@ func offerFolder(ctx context.Context, env *command.Env, key string, err error) e
 }
 
 // folderChanges is the answer of `history -prefix`: the changes of the newest revision come first.
-type folderChanges func(yield func(change, error) bool)
+type folderChanges func(yield func(folderChange, error) bool)
+
+// folderChange is a change in the history of a prefix.
+type folderChange struct {
+	change
+	IsPartial bool `json:"partial_revision" csv:"last"` // other changes of its revision are lost
+}
 
 // revisionRow is a revision in a table.
 type revisionRow struct {
@@ -117,11 +175,11 @@ func (all folderChanges) View() any {
 
 // revisionTally counts the changes of one revision.
 type revisionTally struct {
-	first         change
+	first         folderChange
 	puts, deletes int
 }
 
-func (r *revisionTally) add(c change) {
+func (r *revisionTally) add(c folderChange) {
 	if r.first.Revision == 0 {
 		r.first = c
 	}
@@ -143,6 +201,9 @@ func (r revisionTally) row() revisionRow {
 		text = "put " + words.Count(r.puts, "key")
 	default:
 		text = fmt.Sprintf("put %s, deleted %d", words.Count(r.puts, "key"), r.deletes)
+	}
+	if r.first.IsPartial {
+		text += " (partly lost)"
 	}
 	return revisionRow{r.first.Revision, r.first.exact(), r.first.By, text}
 }

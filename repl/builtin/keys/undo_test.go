@@ -90,8 +90,8 @@ func TestFolderHistoryShowsWhoDidWhat(t *testing.T) {
 			"-limit 2": "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
 			"-since 10m": "put 5 p/c 3|put 4 p/a 2|delete 4 p/b|put 4 p/c 2|" +
 				"10 min ago, the store was at revision 3.|",
-			"-by deploy":        "put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
-			"-since 9h -by bob": "",
+			"-by deploy":           "put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
+			"-since 9h -by deploy": "put 4 p/a 2|delete 4 p/b|put 4 p/c 2|",
 		} {
 			got := must(t, s.shell, "history p/ -prefix -o plain "+flags)
 			if got = strings.NewReplacer("\t", " ", "\n", "|").Replace(got); got != want {

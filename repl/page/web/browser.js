@@ -187,10 +187,10 @@ class Changes extends Answer {
   /** @param {{query: Query, limit: number}} asked */
   statusOf(asked) {
     if (source.doubt) return 'New changes appear once a leader is in contact with a majority, and no messages are held.'
-    const { compacted } = this.head
+    const { compacted, losses } = this.head
     const isAtEnd = !this.failure && !(this.reading && this.isAwaited) && this.lines.length <= asked.limit
     const gone = `Older changes are gone: the history begins after revision ${compacted}.`
-    return [super.statusOf(asked), isAtEnd && compacted !== undefined && gone]
+    return [super.statusOf(asked), losses && `${losses} `, isAtEnd && compacted !== undefined && gone]
   }
 
   draw() {

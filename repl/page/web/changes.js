@@ -36,12 +36,13 @@ export const revertButton = (argument, revision) =>
   })
 
 /**
- * Describes a revision. Its keys appear with a click, unless it has only one. `undo` asks its own question.
+ * Describes a revision. Its keys appear with a click, unless it has only one. `undo` asks its own question. A
+ * revision that is partly lost cannot be taken back.
  * @param {FolderRevision} row
  * @param {(key: string) => void} openKey
  */
 export function drawRevision(row, openKey) {
-  const { revision, put, deleted } = row
+  const { revision, put, deleted, partial } = row
   /** @type {(verb: string, keys: NamedKeys) => import('./render.js').Content} */
   const drawKeys = (verb, { count: total, first = [] }) => [
     first.map(atob).map(key =>
@@ -60,7 +61,8 @@ export function drawRevision(row, openKey) {
       {},
       h('small', {}, h('strong', { title: 'Revision' }, revision), ` · ${stampText(row)}`),
       put.count + deleted.count === 1 ? keys : h('details', {}, summary, keys),
+      partial && h('small', {}, 'Other changes of this revision are lost.'),
     ),
-    commandButton({ words: 'Take back', command: `undo ${revision}` }),
+    !partial && commandButton({ words: 'Take back', command: `undo ${revision}` }),
   )
 }

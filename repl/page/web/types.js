@@ -77,6 +77,7 @@ export {}
  * @typedef {object} ListHead See page.listHead.
  * @property {string} [argument]
  * @property {number} [compacted]
+ * @property {string} [losses]
  * @property {boolean} [unsupported]
  */
 
@@ -87,6 +88,7 @@ export {}
  * @property {string} [modified_by]
  * @property {NamedKeys} put
  * @property {NamedKeys} deleted
+ * @property {boolean} [partial]
  */
 
 /**

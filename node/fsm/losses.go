@@ -1,0 +1,65 @@
+package fsm
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
+
+// This file reads what the archive has kept of a range although some of its folders have lost changes, and says what
+// is lost. changes.go has the reads that are complete or refused.
+
+// Loss says that the archive has dropped the oldest changes of a folder.
+type Loss struct {
+	// Folder is "" for the keys without a slash.
+	Folder string
+	// IsPrefix says that the losses of all folders whose names begin with Folder were merged.
+	IsPrefix bool
+	// Revision is that of the last change that is lost.
+	Revision uint64
+}
+
+// LossesAfter returns the losses that may concern a change of a range after a revision. The latest loss comes first.
+func (v *View) LossesAfter(r Range, revision uint64) []Loss { return v.lossesAfter(r, revision) }
+
+func (s *summary) lossesAfter(r Range, revision uint64) []Loss {
+	var losses []Loss
+	for names := range r.folders() {
+		for _, t := range s.archive.losses.within(names) {
+			if t.deleted > revision {
+				losses = append(losses, Loss{t.key, t.prefix, t.deleted})
+			}
+		}
+	}
+	slices.SortFunc(losses, func(a, b Loss) int {
+		return cmp.Or(cmp.Compare(b.Revision, a.Revision), cmp.Compare(a.Folder, b.Folder))
+	})
+	return slices.Compact(losses) // a merged loss can cover several folders around the range
+}
+
+// KeptAfter returns the revision up to which no change of any key is kept.
+func (v *View) KeptAfter() uint64 { return max(v.archiveStart()-1, 1) }
+
+// KeptChanges is ChangesAfter for a range that may have lost changes: it yields those that are kept. The revision must
+// not be before KeptAfter. Errors: ErrFutureRevision.
+func (v *View) KeptChanges(r Range, revision uint64) (iter.Seq[Change], error) {
+	if revision > v.revision {
+		return nil, ErrFutureRevision
+	}
+	return v.changesAfter(r, revision), nil
+}
+
+// PartlyLost returns a map that is true for each revision of which the archive has some changes, but not all.
+func (v *View) PartlyLost() map[uint64]bool {
+	kept, partial := make(map[uint64]uint32), make(map[uint64]bool)
+	for _, r := range v.archive.runs {
+		for _, c := range r.changes {
+			if c.siblings == 1 {
+				continue
+			}
+			kept[c.revision]++
+			partial[c.revision] = kept[c.revision] < c.siblings
+		}
+	}
+	return partial
+}

@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"kv/node/auth"
+	"kv/node/fsm"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// This file tells a caller which folders have lost changes. It names only folders that the caller may read.
+
+func mayReadFolder(caller *auth.Caller, loss fsm.Loss) bool {
+	keys := &kvv1.Range{From: []byte(loss.Folder), To: []byte(kvv1.PrefixEnd(loss.Folder))}
+	return caller.Authorize(&kvv1.ListRequest{Range: keys}) == nil
+}
+
+// readError is StateError for a read. If a folder has lost the changes that the read needs, the error names it.
+func (s *KV) readError(ctx context.Context, err error) error {
+	reach, isCompacted := errors.AsType[*fsm.CompactedError](err)
+	if !isCompacted || reach.Cause == nil || !mayReadFolder(auth.CallerOf(ctx), *reach.Cause) {
+		return StateError(s.Machine, err)
+	}
+	busy := fmt.Sprintf("the busy folder %q has", reach.Cause.Folder)
+	switch {
+	case reach.Cause.IsPrefix:
+		busy = fmt.Sprintf("busy folders that begin with %q have", reach.Cause.Folder)
+	case reach.Cause.Folder == "":
+		busy = "the busy keys without a slash have"
+	}
+	refusal := errCompacted(reach)
+	return refusal.Withf("%s because %s lost earlier changes", refusal.Text, busy) // no comma: people copy the time
+}
+
+// lossMessages returns the losses of a range that the caller may read. A folder that the caller may not read lies
+// around that range, so the beginning of the range stands for it.
+func lossMessages(caller *auth.Caller, keys fsm.Range, losses []fsm.Loss) []*kvv1.Loss {
+	messages := make([]*kvv1.Loss, len(losses))
+	for i, loss := range losses {
+		if !mayReadFolder(caller, loss) {
+			loss.Folder, loss.IsPrefix = keys.From, true
+		}
+		messages[i] = &kvv1.Loss{Folder: []byte(loss.Folder), Prefix: loss.IsPrefix, Revision: loss.Revision}
+	}
+	return messages
+}
+
+// partialRevisions takes versions of a range in the order of their revisions, and returns the revisions that may have
+// lost other changes of that range. lastLost is the revision of the last change that the range has lost.
+func partialRevisions(view *fsm.View, items []*fsm.Item, lastLost uint64) (revisions []uint64) {
+	isPartial := view.PartlyLost()
+	for _, it := range items {
+		if it.ModRevision <= lastLost && isPartial[it.ModRevision] {
+			revisions = append(revisions, it.ModRevision)
+		}
+	}
+	return slices.Compact(revisions)
+}

@@ -38,7 +38,7 @@ func WriteFile(name string, o WriteOptions, write func(io.Writer) error) error {
 	old, err := os.Stat(name) // also applies the system's rules for links in shared directories
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && name != "":
-		return replace(followLinks(name), o, write)
+		return replace(name, o, write)
 	case err != nil:
 		return about(name, err)
 	case old.IsDir(), old.Mode()&fs.ModeSocket != 0:
@@ -46,7 +46,7 @@ func WriteFile(name string, o WriteOptions, write func(io.Writer) error) error {
 	case old.Mode().IsRegular() && isDeleted(name, old):
 		return fmt.Errorf("%s: a deleted file cannot be replaced", name)
 	case old.Mode().IsRegular():
-		return replace(followLinks(name), o, write)
+		return replace(name, o, write)
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)
 	if err != nil {
@@ -65,9 +65,16 @@ func isDeleted(name string, file fs.FileInfo) bool {
 	return !leadsToFile(followLinks(name)) && leadsToFile(name) // name fails, too, if it was replaced meanwhile
 }
 
-// followLinks returns the name that a chain of symbolic links ends in. It does not clean the path, because ".." after a
-// link to a directory is not the directory of the link.
+// followLinks returns the name that a chain of symbolic links ends in.
 func followLinks(name string) string {
+	chain := linkChain(name)
+	return chain[len(chain)-1]
+}
+
+// linkChain returns a name, and the target of each symbolic link that follows from it. It does not clean the paths,
+// because ".." after a link to a directory is not the directory of the link.
+func linkChain(name string) []string {
+	chain := []string{name}
 	for range 255 { // more than any system follows
 		target, err := os.Readlink(name)
 		if err != nil {
@@ -78,12 +85,14 @@ func followLinks(name string) string {
 			target = dir + target
 		}
 		name = target
+		chain = append(chain, name)
 	}
-	return name
+	return chain
 }
 
-// replace writes a temporary file beside name, which is no link, and renames it.
-func replace(name string, o WriteOptions, write func(io.Writer) error) error {
+// replace writes a temporary file beside the file that a name leads to, and renames it.
+func replace(given string, o WriteOptions, write func(io.Writer) error) error {
+	name := followLinks(given)
 	dir, _ := filepath.Split(name)
 	dir = cmp.Or(dir, ".")
 	f, temp, err := TempFile(dir, ".kv-")
@@ -95,14 +104,18 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	}
 	defer temp.Remove()
 	defer f.Close()
-	w := &replacement{namedWriter: namedWriter{f, name}}
+	w := &replacement{namedWriter: namedWriter{f, name}, given: given}
 	if err := write(w); err != nil {
 		return err
 	}
 	if err := os.Chtimes(f.Name(), o.ModTime, o.ModTime); err != nil {
 		return about(name, err)
 	}
-	if err := inherit(f, name, w.isSecret); err != nil && o.SameOwner {
+	if w.keepsOwner {
+		if err := keepOwner(f, name); err != nil {
+			return err
+		}
+	} else if err := inherit(f, name, w.isSecret); err != nil && o.SameOwner {
 		return fmt.Errorf("%s: cannot keep its owner and permissions: %w", name, cause(err))
 	}
 	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
@@ -145,7 +158,9 @@ func inherit(f *os.File, name string, isSecret bool) error {
 // replacement writes the new contents of a regular file.
 type replacement struct {
 	namedWriter
-	isSecret bool
+	given      string // the name before its links were followed
+	isSecret   bool
+	keepsOwner bool
 }
 
 // KeepPrivate is for the writer of WriteFile. Others cannot read the new file, even if they could read the old one.
@@ -153,6 +168,20 @@ func KeepPrivate(w io.Writer) {
 	if r, ok := w.(*replacement); ok {
 		r.isSecret = true
 	}
+}
+
+// KeepOwner is for the writer of WriteFile, if a service must go on reading the file. The new file gets the owner and
+// the group of the old one, or WriteFile fails. It also gets the old permissions, unless they let all users read; then
+// only the owner can read it. KeepOwner refuses another user's file in a directory that all users may write.
+func KeepOwner(w io.Writer) error {
+	switch w := w.(type) {
+	case *replacement:
+		w.keepsOwner = true
+		return refusePlanted(w.given)
+	case namedWriter: // a pipe or a device
+		return refusePlanted(w.name)
+	}
+	return nil
 }
 
 // namedWriter writes to a file, and has another name for it in errors.

@@ -17,7 +17,7 @@ var keyHints = map[string]string{
 	"rm KEY":                "write `delete KEY`",
 	"unlink KEY":            "write `delete KEY`",
 	"cat KEY":               "write `get KEY`",
-	"show KEY":              "write `get KEY` for a key, or a command without show, such as `leader`",
+	"show KEY":              "write `get KEY`, `history PREFIX -prefix` for revisions, or a command such as `leader`",
 	"read KEY":              "write `get KEY`",
 	"write KEY VALUE":       "write `put KEY VALUE`",
 	"create KEY VALUE":      "write `put KEY VALUE -if-absent`",
@@ -60,6 +60,9 @@ var keyHints = map[string]string{
 	"lock KEY PROGRAM":      "write `lock KEY -- PROGRAM`",
 	"diff FROM TO":          "diff compares the members; for two keys, write `compare FROM TO`",
 	"cmp FROM TO":           "write `compare FROM TO`",
+	"revert REV":            "`history KEY` shows the revisions of a key; to take back a revision, write `undo REV`",
+	"rollback":              "`history PREFIX -prefix` shows the revisions, and `undo REV` takes one back",
+	"blame KEY":             "`history KEY` shows who has changed a key, and `history PREFIX -prefix` a folder",
 	"grep TEXT":             "write `find -value TEXT` to search the values, or `find TEXT` for the keys",
 	"search TEXT":           "write `find -value TEXT` to search the values, or `find TEXT` for the keys",
 }

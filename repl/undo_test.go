@@ -124,7 +124,7 @@ func TestRevertOnCompactedHistory(t *testing.T) {
 			p.Errorf("the advice is useless: %s", p.shown)
 		}
 		p.types("get color -rev 8", print.ExitFailed, "compacted")
-		p.types("compare color -rev 8", print.ExitFailed, "compacted")
+		p.types("compare color -rev 8", print.ExitNoAnswer, "compacted")
 		p.session.Env.Audience = command.Unattended // a script
 		p.types("revert color 8; expect get color == blue", 0)
 	})

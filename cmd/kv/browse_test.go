@@ -20,6 +20,6 @@ func TestBrowseWithinGrants(t *testing.T) {
 	bob.kv(t, "find x").expect(t, 0, "only what you may read: app/a, app/c/ and shared/")
 	bob.kv(t, "tree secret").expect(t, 1, "may not read")
 	bob.kv(t, "repl -o table -c list").expect(t, 1, "may not read", "begin with app/a, app/c/ and shared/")
-	bob.kv(t, "repl -o table -c", "compare -rev 1").expect(t, 1, "may not read", "begin with app/a, app/c/ and shared/")
+	bob.kv(t, "repl -o table -c", "compare -rev 1").expect(t, 7, "may not read", "begin with app/a, app/c/ and shared/")
 	bob.prints(t, "words\napp/a/\napp/c/", "completion tab get app/")
 }

@@ -54,6 +54,8 @@ type connection struct {
 type lastResult struct {
 	format print.Format // of its -o, "" if it had none
 	err    error
+	// isComparison: its exit code 1 would say that it has found a difference.
+	isComparison bool
 }
 
 // Observe implements session.Observer.
@@ -64,7 +66,7 @@ func (l *lastResult) Observe(ctx context.Context, c *session.Command) context.Co
 		}
 		l.err = r.Err
 		if c.Parsed != nil {
-			l.format = print.Format(c.Parsed.Flags["o"])
+			l.format, l.isComparison = print.Format(c.Parsed.Flags["o"]), c.Parsed.IsComparison()
 		}
 	})
 	return ctx

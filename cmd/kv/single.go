@@ -41,6 +41,9 @@ func (s streams) runSingle(
 	interrupted := ctx.Err() != nil && !c.EndsBySignal
 	if code == print.ExitOK && (person.declined || interrupted) {
 		code = print.ExitFailed
+		if shared.last.isComparison {
+			code = print.ExitNoAnswer
+		}
 	}
 	if code != print.ExitOK {
 		editor.rescue()

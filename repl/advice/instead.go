@@ -56,7 +56,13 @@ func (l *Line) hintForArguments() command.Hint {
 	if l.Command == nil {
 		return command.Hint{}
 	}
-	return l.Table.FindHint(l.Env.LineStart, append(strings.Fields(l.Command.Name), l.Args...))
+	hint := l.Table.FindHint(l.Env.LineStart, append(strings.Fields(l.Command.Name), l.Args...))
+	params := command.ParseSignature(l.Command.Args).Counted()
+	isAboutMissing := hint.Args < len(params) && !params[hint.Args].Optional // as that of `revert REV` is
+	if isAboutMissing && len(l.Args) > hint.Args {
+		return command.Hint{}
+	}
+	return hint
 }
 
 // endsWithAddress reports whether the command has one argument too many, which seems to be meant for -addr. If the

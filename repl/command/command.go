@@ -51,6 +51,9 @@ type Command struct {
 	// Changes reports whether the command can change the cluster, its faults or the lesson with these arguments. The
 	// undo of a browser tab skips the commands that cannot. If it is nil, those with Writes or Playground can.
 	Changes func(args []string) bool
+	// Compares marks a command whose exit code 1 says that it has found a difference. An error that would have that
+	// code gets 7. The flag -exit-code has the same effect.
+	Compares bool
 	// Paged marks a command whose answer may be long. At the prompt, one that does not fit on the screen goes to $PAGER.
 	Paged bool
 	// Secret reports whether the answer to a line has a token, a private key, a backup or an export; nil if it never

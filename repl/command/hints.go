@@ -14,6 +14,8 @@ type Hint struct {
 	// Certain: the hint is for a line of several words, and at least as many were typed. So the hint is right even if
 	// the first word has a meaning of its own, as get has in `get a b`.
 	Certain bool
+	// Args is the number of arguments in the line that the hint is for.
+	Args int
 }
 
 // FindHint returns the hint with the longest name that words begin with. start is Env.LineStart, which goes before each
@@ -28,7 +30,8 @@ func (t Table) FindHint(start string, words []string) Hint {
 			typed := strings.Join(words[:min(len(name), len(words))], " ")
 			if strings.EqualFold(typed, strings.Join(name, " ")) && len(typed) > len(best.Name) {
 				text = strings.Replace(text, "`put KEY VALUE`", "`"+PutLike(words[min(2, len(words)):])+"`", 1)
-				best = Hint{typed, t.startCommands(start, text), len(all) > 1 && len(words) >= len(all)}
+				isCertain := len(all) > 1 && len(words) >= len(all)
+				best = Hint{typed, t.startCommands(start, text), isCertain, len(all) - len(name)}
 			}
 		}
 	}

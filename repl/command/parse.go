@@ -26,6 +26,9 @@ type Parsed struct {
 	Command *Command `json:"-"`
 }
 
+// IsComparison reports whether exit code 1 means that the command has found a difference, and nothing else.
+func (p *Parsed) IsComparison() bool { return p.Command.Compares || p.Flags["exit-code"] != "" }
+
 // Parse reads the words after the name of the command. Flags may stand anywhere, with one
 // dash or two; "--" ends them. If the command wraps another one, its flags end at the first
 // argument. A flag takes one value, which is not empty; see Allow. common defines flags that

@@ -52,6 +52,14 @@ const longUsage = 160
 
 // Describe puts an error into words; that of nil are empty.
 func Describe(err error) Failure {
+	f := describeAny(err)
+	if f.ExitCode == ExitFailed && errors.As(err, new(*ComparisonError)) && !errors.As(err, new(*VerdictError)) {
+		f.ExitCode = ExitNoAnswer
+	}
+	return f
+}
+
+func describeAny(err error) Failure {
 	var (
 		usage   *UsageError
 		parse   *syntax.Error

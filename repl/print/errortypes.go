@@ -81,6 +81,16 @@ func (e *WriteError) Error() string { return e.Err.Error() }
 // Unwrap returns the error of the write.
 func (e *WriteError) Unwrap() error { return e.Err }
 
+// ComparisonError marks the error of a command whose exit code 1 says that it has found a difference, as that of
+// diff(1) does. Only a VerdictError then has that code. Any other error that would have it gets ExitNoAnswer.
+type ComparisonError struct{ Err error }
+
+// Error implements error.
+func (e *ComparisonError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the error of the command.
+func (e *ComparisonError) Unwrap() error { return e.Err }
+
 // ScriptError reports that a script stopped.
 type ScriptError struct {
 	ExitCode int

@@ -44,7 +44,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	}
 
 	// 4. Print the command's notes, and its error with advice.
-	err = c.advice.AddTo(err)
+	err = c.markComparison(c.advice.AddTo(err))
 	if observed.Refused { // the observers also learn of a line that has not run
 		observed.Begin(ctx, s.Observers)
 	}
@@ -144,6 +144,14 @@ func (c *call) failed(env *command.Env, err error) error {
 	}
 	env.State.FailedWrite.Store(&command.FailedWrite{Line: c.text, Err: err, Began: c.began, Ended: time.Now()})
 	return &print.WriteError{Err: err}
+}
+
+// markComparison keeps the error of a comparison from passing for a difference.
+func (c *call) markComparison(err error) error {
+	if err == nil || c.parsed == nil || !c.parsed.IsComparison() {
+		return err
+	}
+	return &print.ComparisonError{Err: err}
 }
 
 // report prints the error of a statement, if it has one. The error by which `exit` ends the session is not printed.

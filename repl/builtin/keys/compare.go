@@ -22,10 +22,11 @@ import (
 
 var compareCommand = &command.Command{
 	Name: "compare", Args: "[FROM] [TO]", Help: "Show how keys differ, or what has changed.", Paged: true,
+	Compares: true,
 	More: "Compares two keys or, with -prefix, two prefixes at one revision, line by line. JSON on one line is\n" +
 		"compared field by field. With -rev or -since, FROM is read as it was then, and TO may be left out;\n" +
 		"FROM may then be a folder, and without it all keys are compared. Each key then has the author of its last\n" +
-		"change, if the cluster is secured. The exit code is 1 if anything differs.\n" +
+		"change, if the cluster is secured. The exit code is 1 if anything differs, and never after an error.\n" +
 		"At the prompt, -since also works beyond the recorded times and on etcd, as far back as kv knows.\n\n" +
 		timeForms,
 	Example:      "compare -since 1m",

@@ -29,7 +29,9 @@ var exportCommand = &command.Command{
 		"PREFIX` gives them the same values again. If the format cannot hold a key, nothing is written; JSON\n" +
 		"Lines and CSV hold any. If FILE is -, JSON Lines go to standard output. The file cannot hold an expiry,\n" +
 		"so keys that were put with -ttl need -expiring. Locks and keys with a granted lease are skipped.\n" +
-		"With -nested, keys are divided at each /, and names 0, 1, 2 and so on make a list. Values stay strings.",
+		"With -nested, keys are divided at each /, and names 0, 1, 2 and so on make a list. Values stay strings.\n" +
+		"Only you can read a new file. With -force, the file keeps its owner and group. It also keeps its\n" +
+		"permissions, unless all users could read it; then only its owner can.",
 	Example: "export app.env app/",
 	MoreExamples: []string{
 		"export - app/ -format yaml -rev 12", "export app.json app/ -nested -expiring skip",
@@ -65,12 +67,13 @@ var exportCommand = &command.Command{
 				return fileLine(env, "export", name, prefix, slices.Concat(fileFlags, keyFlags, more))
 			}
 			if endsInName(prefix) && !isAsIs {
-				withPrefix := func(prefix string) string { return line(prefix) }
-				return nil, refusePrefix(prefix, coversOthers(prefix), storeHas(ctx, env, r.revision), withPrefix)
+				return nil, r.refuseExport(ctx, env, prefix, func(prefix string) string { return line(prefix) })
 			}
 			var saved backup.Summary
 			write := func(w io.Writer) error {
-				safefile.KeepPrivate(w)
+				if err := safefile.KeepOwner(w); err != nil {
+					return err
+				}
 				o, err := r.saving(ctx, env, client.Prefix(prefix))
 				if err != nil {
 					return err
@@ -112,6 +115,22 @@ var exportCommand = &command.Command{
 	},
 	Overwrites: true,
 	Secret:     func(line *command.Parsed) bool { return command.First(line.Args) == "-" },
+}
+
+// refuseExport returns the error for a prefix that ends within a name. line returns the export of another prefix.
+func (r read) refuseExport(ctx context.Context, env *command.Env, prefix string, line func(string) string) error {
+	hasKeys := storeHas(ctx, env, r.revision)
+	if separatorAfter(prefix, hasKeys) == "" {
+		ctx, cancel := context.WithTimeout(ctx, countWait)
+		defer cancel()
+		if found, err := countKeys(ctx, env, only(prefix), read{revision: r.revision}); err == nil && found.Count > 0 {
+			get := command.PasteLine(env.LineStart, []string{"get", prefix}, r.words())
+			refusal := command.Misuse("%s is a key, and not a folder", syntax.Quote(prefix))
+			return kverr.Advise(refusal, "`"+get+"` prints its value. To export all keys that begin with "+
+				syntax.Quote(prefix)+", add "+asIs+".")
+		}
+	}
+	return refuseCovering(prefix, hasKeys, line)
 }
 
 // expiringChoices are the values of -expiring. Without the flag, an export refuses such keys.

@@ -34,7 +34,8 @@ type planFlags struct {
 // define defines the flags apart from -if-rev. A command that asks a question has -y.
 func (p *planFlags) define(f *flag.FlagSet, asks bool) {
 	f.BoolVar(&p.dryRun, "dry-run", false, "only show what would change")
-	f.BoolVar(&p.exitCode, "exit-code", false, "with -dry-run, exit with 1 if anything would change")
+	f.BoolVar(&p.exitCode, "exit-code", false,
+		"with -dry-run, exit with 1 if anything would change, and never after an error")
 	f.BoolVar(&p.prev, "prev", false, "with -dry-run, give scripts the present values, too")
 	if asks {
 		f.BoolVar(&p.yes, "y", false, "do not ask")

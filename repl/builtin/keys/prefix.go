@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"slices"
@@ -37,15 +38,36 @@ var separators = []string{"/", ":", "_", ".", "-"}
 // refusePrefix returns the error for a prefix that ends within a name. hasKeys reports whether there are keys with a
 // longer prefix, and line returns the command with that prefix.
 func refusePrefix(prefix, why string, hasKeys func(prefix string) bool, line func(prefix string) string) error {
-	i := max(slices.IndexFunc(separators, func(s string) bool { return hasKeys(prefix + s) }), 0)
-	err := command.Misuse("PREFIX must end with a separator such as %s, because %s", separators[i], why)
-	whole := line(prefix + separators[i])
+	separator := cmp.Or(separatorAfter(prefix, hasKeys), separators[0])
+	err := command.Misuse("PREFIX must end with a separator such as %s, because %s", separator, why)
+	whole := line(prefix + separator)
 	return kverr.Advise(err, "Write `"+whole+"`. If you mean "+syntax.Quote(prefix)+", add "+asIs+".")
 }
 
 // coversOthers is the reason for refusePrefix, for a command that reads or deletes all keys with a prefix.
 func coversOthers(prefix string) string {
 	return syntax.Quote(prefix) + " also covers keys such as " + syntax.Quote(prefix+"2/x")
+}
+
+// separatorAfter returns the likeliest separator that follows a prefix in some key, or "".
+func separatorAfter(prefix string, hasKeys func(prefix string) bool) string {
+	for _, separator := range separators {
+		if hasKeys(prefix + separator) {
+			return separator
+		}
+	}
+	return ""
+}
+
+// refuseCovering is refusePrefix for a command that needs existing keys. It does not offer a folder that would miss all
+// the keys which begin with the prefix.
+func refuseCovering(prefix string, hasKeys func(prefix string) bool, line func(prefix string) string) error {
+	name := syntax.Quote(prefix)
+	err := refusePrefix(prefix, coversOthers(prefix), hasKeys, line)
+	if separatorAfter(prefix, hasKeys) == "" && hasKeys(prefix) {
+		return kverr.Advise(err, name+" is no folder. If you mean all keys that begin with "+name+", add "+asIs+".")
+	}
+	return err
 }
 
 // storeHas returns a function that reports whether the store has keys with a prefix: now, or at a revision.

@@ -108,16 +108,17 @@ func (r restoring) plan(ctx context.Context) (*backup.Plan, error) {
 
 // refusePrefix refuses a prefix that ends within a name. The keys of the backup tell which separator is missing.
 func (r restoring) refusePrefix(ctx context.Context, file *backup.Reader) error {
-	longer := make(map[string]bool)
+	inFile := make(map[string]bool)
 	for k, err := range file.Keys() {
-		if err == nil && len(k.Key) > len(r.prefix) && strings.HasPrefix(k.Key, r.prefix) {
-			longer[k.Key[:len(r.prefix)+1]] = true
+		if err == nil && strings.HasPrefix(k.Key, r.prefix) {
+			inFile[r.prefix] = true
+			inFile[k.Key[:min(len(k.Key), len(r.prefix)+1)]] = true
 		}
 	}
 	inStore := storeHas(ctx, r.env, 0)
-	hasKeys := func(prefix string) bool { return longer[prefix] || inStore(prefix) }
+	hasKeys := func(prefix string) bool { return inFile[prefix] || inStore(prefix) }
 	line := func(prefix string) string { return fileLine(r.env, "restore", r.file, prefix, r.words()) }
-	return refusePrefix(r.prefix, coversOthers(r.prefix), hasKeys, line)
+	return refuseCovering(r.prefix, hasKeys, line)
 }
 
 // hasNoKeys reports whether neither the source of a plan nor the store has a key in its range. Such a plan has no file

@@ -100,7 +100,7 @@ func (r reverting) run(ctx context.Context, env *command.Env, to when) (any, err
 			args, flags := r.words(client.Prefix(prefix), revision)
 			return commandLine(env, append([]string{"revert"}, args...), append(flags, r.planFlags.words()...))
 		}
-		return nil, refusePrefix(keys.From, coversOthers(keys.From), storeHas(ctx, env, revision), line)
+		return nil, refuseCovering(keys.From, storeHas(ctx, env, revision), line)
 	}
 	plan, source, err := r.plan(ctx, env, revision)
 	env.Progress("")

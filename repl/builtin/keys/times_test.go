@@ -32,6 +32,8 @@ func TestTimeStandsForARevision(t *testing.T) {
 			{"list -rev " + strings.Replace(clock, "T", " ", 1), "shop/port"},
 			{"revert shop/ " + strings.Replace(clock, "T", " ", 1) + " -prefix -dry-run", ", 3 min"},
 			{"list -rev @" + unix, "shop/port"},
+			{"list -rev " + clock + " GMT", "GMT is taken for a key or a prefix"},
+			{"list shop -rev " + clock, "at revision 3.\n"},
 			{"get shop/db", "version 2  2 min ago  from n1"},
 			{"get shop/db -rev 10m -o plain", "db2\n10 min ago, the store was at revision 3.\n"},
 			{"get shop/db -rev 1m -o plain", "db9\n1 min ago, the store was at revision 4.\n"},

@@ -13,6 +13,7 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 // when is a revision, or a time that stands for the revision which the store had then. The zero value is now.
@@ -90,10 +91,17 @@ func (w when) lookUp(
 		return 0, "", err
 	}
 	// Before the history, the store may have been at a later revision, whose changes to other keys are lost.
+	meaning = fmt.Sprintf("%s, the store was at revision %d.", described, revision)
 	if status, err := env.Client.Status(ctx, ""); err == nil && revision+1 < status.OldestRevision {
-		return revision, fmt.Sprintf("%s, these keys were as at revision %d.", described, revision), nil
+		meaning = fmt.Sprintf("%s, these keys were as at revision %d.", described, revision)
 	}
-	return revision, fmt.Sprintf("%s, the store was at revision %d.", described, revision), nil
+	// In `list -rev 10:30 GMT`, the last word was meant as a part of the time.
+	mayBeZone := !w.time.IsRelative() && endsInName(keys.From)
+	if mayBeZone && !storeHas(ctx, env, revision)(keys.From) {
+		meaning += fmt.Sprintf(" %s is taken for a key or a prefix, and kv finds no such key, now or then. "+
+			"A time with a zone looks like 10:30Z or 10:30+01:00.", syntax.Quote(keys.From))
+	}
+	return revision, meaning, nil
 }
 
 // checkInHistory refuses to begin a watch at a time before the history. Such a time may stand for an earlier revision

@@ -2,6 +2,8 @@ package trace
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"kv/client"
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -54,6 +57,10 @@ var showLog = &command.Command{
 		}
 		l, err := env.Client.Log(ctx, args[0], r)
 		switch {
+		case errors.Is(err, client.ErrMemberNotFound):
+			const advice = "`%smembers` lists the members, whose Raft logs this command shows. " +
+				"For the changes of keys, write `%[1]shistory KEY` or `%[1]shistory PREFIX -prefix`."
+			return nil, kverr.Advise(err, fmt.Sprintf(advice, env.LineStart))
 		case err != nil:
 			return nil, err
 		case len(l.Entries) == 0 && l.LastIndex == 0:

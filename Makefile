@@ -107,6 +107,10 @@ truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what
 	$(GO) test -count 1 -timeout 0 ./repl -run '^TestTruth(OfSlowElections)?$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
 		-plan '$(PLAN)' -transcripts '$(abspath $(TRANSCRIPTS))' $(FLAGS)
 
+past: RUNS = 200
+past: ## undo, revert and restore in RUNS=200 random histories, and judge them by the manual. RUNS=1 SEED=7 shows one
+	$(GO) test -count 1 -timeout 0 ./repl/shelltest/past $(if $(filter 1,$(RUNS)),-v) -runs $(RUNS) -seed $(SEED) $(FLAGS)
+
 # It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.
 chaos: ## check that chaos finds the planted bugs, and none without them. CHAOS_SEEDS=200 for many seeds
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/builtin/chaos

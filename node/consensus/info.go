@@ -107,6 +107,12 @@ func (i *info) unapplied() uint64 {
 	return committed - min(committed, applied)
 }
 
+// LastContact is the field of Status, at a lower cost.
+func (i *info) LastContact() time.Time { return i.library.contact.time(i.library.raft()) }
+
+// Lags reports whether this member may not have applied what its leader had applied a few seconds ago.
+func (i *info) Lags() bool { return i.library.replicator.Lags() }
+
 // Changes returns how often the role, the leader, the membership, the set of members that answer
 // the leader, are stalled or have a slow link, or the condition of the disk has changed, and a channel that the next
 // change closes. Call it before looking at them.
@@ -185,7 +191,7 @@ func (i *info) Status() Status {
 	r := i.library.raft()
 	snapshot, _ := i.cfg.Stores.Snapshots.Newest()
 	return Status{
-		Role: i.role(), Term: r.CurrentTerm(), LastContact: i.library.contact.time(r),
+		Role: i.role(), Term: r.CurrentTerm(), LastContact: i.LastContact(),
 		LastIndex: r.LastIndex(), CommitIndex: i.cfg.Stores.Log.DurableIndex(r.CommitIndex()), SnapshotIndex: snapshot.Index,
 		Stalled: i.cfg.Stores.Stalled(), DiskErr: i.library.diskError(), SlowSync: i.cfg.Stores.SlowSync(),
 	}

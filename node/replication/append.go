@@ -96,7 +96,9 @@ func (r *Replicator) heartbeat(f *follower, target raft.ServerAddress, args *raf
 	if err != nil {
 		return err
 	}
-	out, err := r.beatTwice(f, link, appendRequestToProto(args))
+	in := appendRequestToProto(args)
+	in.LeaderAppliedIndex = r.member.Applied()
+	out, err := r.beatTwice(f, link, in)
 	if err != nil {
 		return err
 	}

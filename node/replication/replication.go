@@ -143,6 +143,7 @@ type Replicator struct {
 	logTurn    chan struct{} // a semaphore of one; see lockLog
 	arrivalsMu sync.Mutex
 	arrivals   arrivals // guarded by arrivalsMu
+	lag        lag
 
 	mu      sync.Mutex // keeps Stop apart from spawn
 	stopped chan struct{}
@@ -176,6 +177,7 @@ func New(cfg Config) *Replicator {
 		commits:  make(chan struct{}, 1),
 		requests: make(chan raft.RPC),
 		logTurn:  make(chan struct{}, 1),
+		lag:      lag{limit: max(maxLag, cfg.HeartbeatTimeout)},
 		stopped:  make(chan struct{}),
 	}
 }

@@ -184,8 +184,11 @@ type AppendEntriesRequest struct {
 	PrevLogAppendedAt int64 `protobuf:"varint,7,opt,name=prev_log_appended_at,json=prevLogAppendedAt,proto3" json:"prev_log_appended_at,omitempty"`
 	// The terms of the leader's committed log. It sends them until the follower has accepted an append.
 	CommittedTerms []*TermRange `protobuf:"bytes,8,rep,name=committed_terms,json=committedTerms,proto3" json:"committed_terms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// In a heartbeat, the last committed index that the leader has applied; 0 if the leader does not say. It commits
+	// nothing: the follower only learns from it whether it lags.
+	LeaderAppliedIndex uint64 `protobuf:"varint,20,opt,name=leader_applied_index,json=leaderAppliedIndex,proto3" json:"leader_applied_index,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *AppendEntriesRequest) Reset() {
@@ -272,6 +275,13 @@ func (x *AppendEntriesRequest) GetCommittedTerms() []*TermRange {
 		return x.CommittedTerms
 	}
 	return nil
+}
+
+func (x *AppendEntriesRequest) GetLeaderAppliedIndex() uint64 {
+	if x != nil {
+		return x.LeaderAppliedIndex
+	}
+	return 0
 }
 
 type AppendEntriesResponse struct {
@@ -2177,7 +2187,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x06Caller\x12)\n" +
 	"\x10protocol_version\x18\x01 \x01(\rR\x0fprotocolVersion\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x12\n" +
-	"\x04addr\x18\x03 \x01(\fR\x04addr\"\xdf\x02\n" +
+	"\x04addr\x18\x03 \x01(\fR\x04addr\"\x91\x03\n" +
 	"\x14AppendEntriesRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
@@ -2186,7 +2196,8 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\aentries\x18\x05 \x03(\v2\f.kv.v1.EntryR\aentries\x12.\n" +
 	"\x13leader_commit_index\x18\x06 \x01(\x04R\x11leaderCommitIndex\x12/\n" +
 	"\x14prev_log_appended_at\x18\a \x01(\x03R\x11prevLogAppendedAt\x129\n" +
-	"\x0fcommitted_terms\x18\b \x03(\v2\x10.kv.v1.TermRangeR\x0ecommittedTerms\"\xe9\x02\n" +
+	"\x0fcommitted_terms\x18\b \x03(\v2\x10.kv.v1.TermRangeR\x0ecommittedTerms\x120\n" +
+	"\x14leader_applied_index\x18\x14 \x01(\x04R\x12leaderAppliedIndex\"\xe9\x02\n" +
 	"\x15AppendEntriesResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +

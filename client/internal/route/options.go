@@ -27,6 +27,10 @@ type Options struct {
 	// Resumes: the request, which has an AttemptTimeout, continues a stream that has ended. It looks for a member that
 	// has room as long as its context lasts, while a new stream is refused with ErrOverloaded.
 	Resumes bool
+	// Last has addresses that are tried after all others, in this order.
+	Last []string
+	// RoundFailed, if not nil, gets the error of each round after which the request goes on.
+	RoundFailed func(error)
 	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again
 	// as long as a member is applying the log.
 	DeletesMany bool

@@ -83,7 +83,7 @@ func (r *Replica) Freshness() *kvv1.Freshness {
 
 // Fresh reports whether this member leads or has recently received something from a leader.
 func (r *Replica) Fresh() bool {
-	return r.Consensus.IsLeader() || time.Since(r.Consensus.Status().LastContact) <= 2*r.ElectionTimeout
+	return r.Consensus.IsLeader() || time.Since(r.Consensus.LastContact()) <= 2*r.ElectionTimeout
 }
 
 // AppliedInTerm reports whether this member has applied an entry of its current term, and so all earlier ones.

@@ -122,6 +122,10 @@ func (a *Admission) count(conn net.Addr, c class, bytes int) error {
 		return nil
 	}
 	err := kverr.Overloaded("too many requests are in flight on this " + where)
+	if c == longLived {
+		err = err.Withf("too many watches are open on this %s", where).
+			WithAdvice("End other watches, or raise the member's -max-requests or -max-conn-requests.")
+	}
 	a.refused(err)
 	return err
 }

@@ -52,12 +52,14 @@ type page struct {
 	// is inside a revision, that revision.
 	complete uint64
 	next     position // where the next page starts
+	newest   uint64   // the revision of the store when the page was read
 }
 
 // readPage reads the changes that match a filter from a position on, up to limit bytes.
 // A page ends between two revisions, unless one alone is larger than the limit.
 // Errors: ErrCompacted.
 func readPage(v *fsm.View, f *filter, from position, limit int) (p page, err error) {
+	p.newest = v.Revision()
 	if from.revision < v.Oldest() {
 		p.complete, p.next = v.Oldest()-1, position{revision: v.Oldest()}
 		p.changes, err = f.missed(v, from)

@@ -27,6 +27,8 @@ type Config struct {
 	// leader. Otherwise it sends no progress, by which clients notice that they should watch
 	// another member.
 	Fresh func() bool
+	// Lags reports whether the member may not have applied what its leader had applied a few seconds ago.
+	Lags func() bool
 }
 
 // Hub offers the changes of the state machine to the watches of one member. Its methods

@@ -30,6 +30,7 @@ func newStore(t testing.TB) *store {
 		Machine: m.Machine,
 		Header:  func(revision uint64) *kvv1.Header { return &kvv1.Header{Revision: revision} },
 		Fresh:   func() bool { return true },
+		Lags:    func() bool { return false },
 	})}
 }
 

@@ -20,13 +20,14 @@ func (h *Hub) Serve(ctx context.Context, req *kvv1.WatchRequest, send func(*kvv1
 	progress := &beat{interval: intervalOf(req.GetProgressMs()), wake: g.wake}
 	w, before, err := g.Add(req, func(resp *kvv1.WatchResponse) error {
 		progress.sent(resp.GetHeader().GetRevision())
+		resp.Behind = h.cfg.Lags() || !h.cfg.Fresh()
 		return send(resp)
 	})
 	if err != nil {
 		return err
 	}
 	defer g.Remove(w)
-	if err := w.respond(nil, before, false); err != nil {
+	if err := w.send(w.response(nil, before)); err != nil {
 		return err
 	}
 	if progress.interval != 0 {
@@ -77,7 +78,9 @@ func (w *Watch) Progress() uint64 {
 // sends a response without changes.
 func (w *Watch) deliver(changes []fsm.Change, complete uint64, lag position, progress bool) error {
 	if len(changes) > 0 || progress {
-		if err := w.respond(changes, complete, false); err != nil {
+		resp := w.response(changes, complete)
+		resp.Backlog = lag != (position{})
+		if err := w.send(resp); err != nil {
 			return err
 		}
 	}
@@ -93,7 +96,9 @@ func (w *Watch) readHistory(at position) error {
 	for {
 		p, err := w.readPage(at)
 		if err == nil && len(p.changes) > 0 {
-			err = w.respond(p.changes, p.complete, p.next.offset > 0)
+			resp := w.response(p.changes, p.complete)
+			resp.More, resp.Backlog = p.next.offset > 0, p.complete < p.newest
+			err = w.send(resp)
 		}
 		if err != nil {
 			return err
@@ -114,6 +119,7 @@ func (w *Watch) readPage(at position) (page, error) {
 	return readPage(view, &w.watcher.filter, at, messageBytes)
 }
 
-func (w *Watch) respond(changes []fsm.Change, complete uint64, more bool) error {
-	return w.send(&kvv1.WatchResponse{Header: w.hub.cfg.Header(complete), Changes: w.hub.messages.of(&w.watcher.filter, changes), More: more})
+func (w *Watch) response(changes []fsm.Change, complete uint64) *kvv1.WatchResponse {
+	messages := w.hub.messages.of(&w.watcher.filter, changes)
+	return &kvv1.WatchResponse{Header: w.hub.cfg.Header(complete), Changes: messages}
 }

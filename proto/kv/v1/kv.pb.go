@@ -1083,9 +1083,14 @@ type WatchResponse struct {
 	// All matching changes up to header.revision were sent, or are in this message. If more is
 	// set, further changes of header.revision are in the next. The first message is sent at once
 	// and has no changes.
-	Header        *Header   `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	Changes       []*Change `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
-	More          bool      `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	Header  *Header   `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
+	Changes []*Change `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	More    bool      `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	// The member has not applied what the leader had committed a few seconds ago, or it does not hear from a leader.
+	// Another member may have later changes.
+	Behind bool `protobuf:"varint,4,opt,name=behind,proto3" json:"behind,omitempty"`
+	// The member has later revisions, which it has not yet sent to this watch.
+	Backlog       bool `protobuf:"varint,5,opt,name=backlog,proto3" json:"backlog,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1137,6 +1142,20 @@ func (x *WatchResponse) GetChanges() []*Change {
 func (x *WatchResponse) GetMore() bool {
 	if x != nil {
 		return x.More
+	}
+	return false
+}
+
+func (x *WatchResponse) GetBehind() bool {
+	if x != nil {
+		return x.Behind
+	}
+	return false
+}
+
+func (x *WatchResponse) GetBacklog() bool {
+	if x != nil {
+		return x.Backlog
 	}
 	return false
 }
@@ -1228,11 +1247,13 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"no_deletes\x18\a \x01(\bR\tnoDeletes\x12\x1f\n" +
 	"\vprogress_ms\x18\b \x01(\x04R\n" +
 	"progressMs\x124\n" +
-	"\vconsistency\x18\t \x01(\x0e2\x12.kv.v1.ConsistencyR\vconsistency\"s\n" +
+	"\vconsistency\x18\t \x01(\x0e2\x12.kv.v1.ConsistencyR\vconsistency\"\xa5\x01\n" +
 	"\rWatchResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x12\n" +
-	"\x04more\x18\x03 \x01(\bR\x04more2\xdd\x05\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
+	"\x06behind\x18\x04 \x01(\bR\x06behind\x12\x18\n" +
+	"\abacklog\x18\x05 \x01(\bR\abacklog2\xdd\x05\n" +
 	"\x02KV\x12,\n" +
 	"\x03Put\x12\x11.kv.v1.PutRequest\x1a\x12.kv.v1.PutResponse\x12,\n" +
 	"\x03Get\x12\x11.kv.v1.GetRequest\x1a\x12.kv.v1.GetResponse\x125\n" +

@@ -29,7 +29,7 @@ var honored = map[string][]string{
 
 	"Watch": {
 		"FromRevision", "WatchPrev", "WatchKeysOnly", "WithoutPuts", "WithoutDeletes", "Progress", "WatchStale",
-		"WatchAt",
+		"WatchAt", "AvoidLag", "OnAttempt",
 	},
 }
 
@@ -41,7 +41,7 @@ var listOptions = []string{
 // exclusive are pairs of options that no call can honor together. The members refuse the others, such as a lease
 // with a time to live.
 var exclusive = [][2]string{
-	{"IfRevision", "IfAbsent"},
+	{"IfRevision", "IfAbsent"}, {"WatchAt", "AvoidLag"},
 	{"CountOnly", "Limit"}, {"CountOnly", "ModifiedBetween"}, {"CountOnly", "CreatedBetween"},
 }
 

@@ -313,6 +313,7 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 				}
 			}}, err
 		})))
+		var attempts atomic.Int32
 		follow := func(watch *client.Watch, err error) (any, error) {
 			if err != nil {
 				return nil, err
@@ -320,7 +321,7 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 			mustGet(w.other.Put(t.Context(), "k", []byte("v")))
 			mustGet(w.other.Delete(t.Context(), "k"))
 			time.AfterFunc(time.Second, watch.Close)
-			seen := []any{stale.Load()}
+			seen := []any{stale.Load(), attempts.Swap(0)}
 			for _, changes := range itemsOf(watch.All()) {
 				if len(changes.Changes) == 0 {
 					seen = append(seen, "progress")
@@ -335,7 +336,8 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 			"FromRevision": client.FromRevision(2), "WatchPrev": client.WatchPrev(),
 			"WatchKeysOnly": client.WatchKeysOnly(), "WithoutPuts": client.WithoutPuts(),
 			"WithoutDeletes": client.WithoutDeletes(), "Progress": client.Progress(300 * time.Millisecond),
-			"WatchStale": client.WatchStale(), "WatchAt": client.WatchAt("n9"),
+			"WatchStale": client.WatchStale(), "WatchAt": client.WatchAt("n9"), "AvoidLag": client.AvoidLag(),
+			"OnAttempt": client.OnAttempt(func(error) { attempts.Add(1) }),
 		}, map[string]optionCall[option]{
 			"Watch": {do: func(_ *world, _ *client.Client, opts ...option) (any, error) {
 				return follow(c.Watch(t.Context(), client.Range{}, opts...))
@@ -343,7 +345,7 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 			"WatchKey": {do: func(_ *world, _ *client.Client, opts ...option) (any, error) {
 				return follow(c.WatchKey(t.Context(), "k", opts...))
 			}},
-		})
+		}, "Watch AvoidLag", "WatchKey AvoidLag") // no member lags here; see TestCopyIsCurrentOrSaysSo
 	})
 }
 

@@ -273,6 +273,8 @@ type watchConfig struct {
 	stale     bool
 	progress  time.Duration
 	at        string
+	avoidLag  bool
+	onAttempt *func(error)
 }
 
 // WatchOption changes what Watch and WatchKey deliver.
@@ -320,4 +322,23 @@ func WatchStale() WatchOption {
 // first, the call fails at once; later, the watch waits for it. "" is any member.
 func WatchAt(member string) WatchOption {
 	return func(w *watchConfig) { w.set("WatchAt", &w.at, member) }
+}
+
+// AvoidLag moves the watch to another member when its own is behind; see Changes.Behind. If no other member can be
+// reached, the watch goes on getting its changes, late. A move can end the watch with ErrCompacted, because the new
+// member may no longer have the changes that the old one was about to send. On etcd, the option costs a
+// linearizable read every second.
+func AvoidLag() WatchOption {
+	return func(w *watchConfig) { w.set("AvoidLag", &w.avoidLag, true) }
+}
+
+// OnAttempt tells how the search for a member goes, at the start and whenever the watch has lost its member. report
+// gets nil when a member has accepted the watch, and otherwise the error after which the watch tries again.
+// It is called by the goroutine that opens or iterates the watch.
+func OnAttempt(report func(error)) WatchOption {
+	return func(w *watchConfig) {
+		if report != nil {
+			w.set("OnAttempt", &w.onAttempt, &report)
+		}
+	}
 }

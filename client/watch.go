@@ -9,6 +9,7 @@ import (
 
 	"github.com/cenkalti/backoff/v7"
 
+	"kv/client/internal/etcd"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -35,6 +36,10 @@ type Changes struct {
 	// Changes are in the order of their revisions, and all of a revision together. There are none
 	// in the notices of the option Progress.
 	Changes []Change
+	// Behind: the member has not applied what the leader had committed a few seconds ago, or it does not hear from a
+	// leader. Backlog: the member has later revisions, which it has not yet sent. In both cases, the changes may be
+	// old. Members before kv 0.13.0 say neither. On etcd, only Behind is set, and only with AvoidLag.
+	Behind, Backlog bool
 }
 
 // Watch follows the changes of keys. If a member or a connection fails, it continues on another
@@ -60,6 +65,9 @@ type Watch struct {
 	waits    *backoff.ExponentialBackOff
 	used     bool
 	stream   *route.Stream[kvv1.WatchResponse] // ends with ctx; replaced when the watch continues on another member
+	report   func(error)                       // see OnAttempt
+	avoidLag bool
+	lagging  laggingMembers
 }
 
 // Watch follows the changes of the keys in a range; the zero Range is all keys. It returns when a
@@ -100,8 +108,15 @@ func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []Watch
 	req.ProgressMs, req.Consistency = uint64(pulse.Milliseconds()), consistency(o.stale)
 	w := &Watch{client: c, user: ctx, req: req, at: o.at, progress: o.progress, silence: max(4*pulse, minSilence), yielded: time.Now(),
 		waits: &backoff.ExponentialBackOff{InitialInterval: 20 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: time.Second}}
+	w.avoidLag, w.report = o.avoidLag, func(error) {}
+	if o.onAttempt != nil {
+		w.report = *o.onAttempt
+	}
 	if o.from > 0 {
 		w.assembly = assembly{begun: true, done: o.from - 1}
+	}
+	if o.avoidLag {
+		ctx = etcd.ProbingLag(ctx)
 	}
 	w.ctx, w.cancel = context.WithCancel(ctx)
 	c.watches.Add(1)
@@ -120,6 +135,7 @@ func (w *Watch) open() error {
 	local := w.req.StartRevision != 0 || w.req.Consistency == kvv1.Consistency_CONSISTENCY_STALE
 	o := route.Options{At: w.at, Local: local, AttemptTimeout: min(firstMessageTimeout, w.client.cfg.Timeout)}
 	o.Resumes, o.Cluster = w.stream != nil, w.ClusterID
+	o.Last, o.RoundFailed = w.lagging.addresses, w.report
 	s, err := w.client.router.Open[kvv1.WatchResponse](w.ctx, o, kvv1.KV_Watch_FullMethodName, w.req)
 	if err != nil {
 		return err
@@ -129,6 +145,7 @@ func (w *Watch) open() error {
 	}
 	w.assembly.add(s.First) // which has no changes
 	w.stream = s
+	w.report(nil)
 	return nil
 }
 
@@ -144,7 +161,7 @@ func (w *Watch) All() iter.Seq2[Changes, error] {
 		}
 		w.used = true
 		for {
-			message, err := w.stream.Recv(w.silence)
+			message, err := w.receive()
 			if err != nil {
 				if err = w.resume(err); err == nil {
 					continue
@@ -166,6 +183,22 @@ func (w *Watch) All() iter.Seq2[Changes, error] {
 	}
 }
 
+// receive returns the next message of the stream, or why the watch must resume.
+func (w *Watch) receive() (*kvv1.WatchResponse, error) {
+	if w.lagging.shouldLeave {
+		w.lagging.leave(w.stream.Address)
+		w.stream.Close()
+		if err := w.open(); err != nil {
+			return nil, err
+		}
+	}
+	message, err := w.stream.Recv(w.silence)
+	if err == nil && w.avoidLag {
+		w.lagging.note(message)
+	}
+	return message, err
+}
+
 // noticeDue reports whether a notice of the option Progress is due. A member sends more of them if
 // the option asks for few.
 func (w *Watch) noticeDue() bool {
@@ -182,6 +215,7 @@ func (w *Watch) resume(err error) error {
 	}
 	for again := true; again; again = w.at != "" && errors.Is(err, ErrUnreachable) { // the only member may be restarting
 		w.client.cfg.Logger.Debug("resume the watch", "address", address, "after", w.assembly.done, "error", err)
+		w.report(err)
 		if err = w.client.router.Resume(w.ctx, address, err, w.waits.NextBackOff()); err == nil {
 			err = w.open()
 		}
@@ -233,7 +267,7 @@ func (a *assembly) add(m *kvv1.WatchResponse) (Changes, bool) {
 		n++
 	}
 	a.done = max(a.done, upTo)
-	out := Changes{Revision: a.done, Changes: a.part[:n:n]}
+	out := Changes{Revision: a.done, Changes: a.part[:n:n], Behind: m.GetBehind(), Backlog: m.GetBacklog()}
 	a.part = a.part[n:]
 	return out, n > 0 || !m.GetMore()
 }

@@ -2,6 +2,7 @@ package concurrency
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -47,7 +48,8 @@ type Registration struct {
 // waits until that lease ends, and then takes the key. It fails with ErrKeyTaken when it sees the holder renew the
 // lease, or when ctx ends during that wait.
 //
-// Errors: ErrKeyTaken, and those of NewSession and Client.Put. After an error the key is not registered.
+// Errors: ErrKeyTaken, and those of mirror.Open, NewSession and Client.Put. After an error the key is not
+// registered.
 func Register(
 	ctx context.Context, c *client.Client, key string, value []byte, ttl time.Duration,
 ) (*Registration, error) {
@@ -80,11 +82,18 @@ func (r *Registration) Done() <-chan struct{} { return r.ctx.Done() }
 // error of package client such as ErrPermissionDenied, ErrClusterMismatch or ErrClosed.
 func (r *Registration) Err() error { return context.Cause(r.ctx) }
 
+// WhyNotCurrent returns nil while the Registration would notice the loss of its key at once, and Err after its end.
+// Otherwise it returns the reason, as Mirror.WhyNotCurrent does. The Registration then reads its key every second.
+func (r *Registration) WhyNotCurrent() error { return cmp.Or(r.Err(), r.mirror.WhyNotCurrent()) }
+
 // Close ends the Registration and deletes the key at once, unless another program has taken it. As with Session.Close,
 // `defer r.Close(ctx)` is safe even if ctx has ended. After an error the key is deleted when its lease ends.
 func (r *Registration) Close(ctx context.Context) error {
 	r.end(ErrRegistrationClosed)
 	<-r.stopped
+	if r.Err() != ErrRegistrationClosed { // run has ended the session
+		return nil
+	}
 	return r.session.Close(ctx)
 }
 
@@ -95,33 +104,49 @@ func (r *Registration) run(revision uint64) {
 	for r.ctx.Err() == nil {
 		r.awaitLoss(revision)
 		revision = r.reclaim()
+		wait.Sleep(r.ctx, pollEvery) // the mirror may disagree with the store, if that has lost writes unnoticed
 	}
-	if r.Err() != ErrRegistrationClosed {
+	switch err := r.Err(); {
+	case errors.Is(err, client.ErrClusterMismatch):
+		r.session.end(err) // no revocation: the store may have given the ID of the lease to another program
+	case err != ErrRegistrationClosed:
 		_ = r.session.Close(r.ctx) // otherwise the lease ends by itself
 	}
 }
 
-// awaitLoss waits until the key is no longer the Registration's own, or until the session or the mirror ends.
+// awaitLoss waits until the key is no longer the Registration's own, or until the session or the mirror ends. While the
+// mirror is not current, the key may be lost at any time, so awaitLoss returns after checkEvery.
 func (r *Registration) awaitLoss(revision uint64) {
+	const checkEvery = time.Second
 	ctx, cancel := r.session.bind(r.ctx)
 	defer cancel()
-	_, _ = r.mirror.Wait(ctx, revision) // the loop gets the same error
-	for s, err := range r.mirror.Snapshots(ctx) {
-		if err != nil {
-			return
+	for {
+		period, cancel := context.WithTimeout(ctx, checkEvery)
+		s, err := r.mirror.Wait(period, revision)
+		for err == nil && r.isOwn(s) {
+			revision = s.Revision() + 1
+			s, err = r.mirror.Wait(period, revision)
 		}
-		kv, _ := s.Get(r.key)
-		if kv.Lease != r.session.Lease() || !bytes.Equal(kv.Value, r.value) {
+		cancel()
+		if err == nil || ctx.Err() != nil || !r.mirror.Current() {
 			return
 		}
 	}
 }
 
+func (r *Registration) isOwn(s *mirror.Snapshot) bool {
+	kv, _ := s.Get(r.key)
+	return kv.Lease == r.session.Lease() && bytes.Equal(kv.Value, r.value)
+}
+
 // reclaim repeats claim until that succeeds or the Registration ends. The mirror judges which errors of the cluster are
 // final, but it does not write.
-func (r *Registration) reclaim() uint64 {
+func (r *Registration) reclaim() (revision uint64) {
 	for r.mirror.Err() == nil {
-		revision, err := r.claim(r.ctx)
+		err := r.mirror.Verify(r.ctx) // first, because a put could hide that the store's revision has fallen
+		if err == nil {
+			revision, err = r.claim(r.ctx)
+		}
 		if errors.Is(err, ErrKeyTaken) || errors.Is(err, client.ErrPermissionDenied) {
 			r.end(err)
 		}
@@ -189,20 +214,16 @@ func (r *Registration) ensureSession(ctx context.Context) error {
 // awaitHolder finds out whether the holder of a key is alive, and then returns ErrKeyTaken. It returns nil when the key
 // has gone. It also returns nil after an election, because a new leader extends leases as a renewal does.
 func awaitHolder(ctx context.Context, c *client.Client, held client.GetResult) error {
-	const rounding = time.Second // etcd reports the remaining time in whole seconds
 	key, lease := held.KV.Key, held.KV.Lease
 	if lease == 0 {
 		return errKeyTaken.Withf("the key %q exists without a lease; delete it, or register another key", key)
 	}
-	var latestEnd time.Time // of the lease, unless it is renewed
+	var seen leaseObserver
 	for {
 		asked := time.Now()
 		l, leaseErr := c.TimeToLive(ctx, lease)
+		isRenewed := seen.showsRenewal(l.Remaining, asked, time.Now())
 		now, err := c.Get(ctx, key)
-		if latestEnd.IsZero() {
-			latestEnd = time.Now().Add(l.Remaining).Add(rounding)
-		}
-		isRenewed := l.Remaining > 0 && asked.Add(l.Remaining).After(latestEnd)
 		switch {
 		case ctx.Err() != nil:
 			return errKeyTaken.Withf("the key %q still has another program's lease %d", key, lease).WithCause(ctx.Err())
@@ -217,4 +238,27 @@ func awaitHolder(ctx context.Context, c *client.Client, held client.GetResult) e
 		}
 		wait.Sleep(ctx, pollEvery)
 	}
+}
+
+// leaseObserver tells from the remaining times of a lease whether its holder renews it.
+type leaseObserver struct {
+	remaining   time.Duration // in the last answer
+	latestEnd   time.Time     // of the lease, unless it is extended; zero before the first answer
+	wasExtended bool
+}
+
+// showsRenewal takes the answer to one question for the remaining time. An extension of the lease need not be a
+// renewal: a leader that has stalled gives a lease up to 3 s, but only once between two renewals.
+func (o *leaseObserver) showsRenewal(remaining time.Duration, asked, answered time.Time) bool {
+	const stallGrace = 3 * time.Second
+	const rounding = time.Second // etcd reports the remaining time in whole seconds
+	isFirst := o.latestEnd.IsZero()
+	endsLater := remaining > 0 && asked.Add(remaining).After(o.latestEnd)
+	isExtended := !isFirst && (remaining > o.remaining || endsLater)
+	isRenewed := isExtended && (o.wasExtended || remaining > stallGrace)
+	if isFirst || isExtended {
+		o.latestEnd = answered.Add(remaining).Add(rounding)
+	}
+	o.remaining, o.wasExtended = remaining, o.wasExtended || isExtended
+	return isRenewed
 }

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,13 +23,8 @@ import (
 	"kv/proto/kverr"
 )
 
-const (
-	// progressInterval is how often a member that has a leader confirms that no key has changed.
-	progressInterval = 500 * time.Millisecond
-	// currentFor is how long a Mirror is current after a message. A watch leaves a silent member after four
-	// progress intervals, so that is time enough to go on at another member.
-	currentFor = 6 * progressInterval
-)
+// progressInterval is how often a member that has a leader confirms that no key has changed.
+const progressInterval = 500 * time.Millisecond
 
 // ErrClosed is the error of a Mirror after Close.
 var ErrClosed = errors.New("the mirror is closed")
@@ -46,28 +42,59 @@ type Mirror struct {
 	// constant time, and a later change copies only the nodes on the way to its key.
 	latest *tree
 
+	evidence evidence
+	accepted chan struct{} // buffered by one: a member has accepted the watch, so the store must be verified
+
 	ctx     context.Context // ends with the Mirror; the cause is Err
 	end     context.CancelCauseFunc
-	stopped chan struct{} // closed when run has returned
+	running sync.WaitGroup
 }
 
 // state is what a Mirror knows after a message of the cluster.
 type state struct {
 	snapshot *Snapshot
-	received time.Time
 	replaced chan struct{} // closed when there is a newer state
 }
 
-// Open reads the keys in a range, and returns a Mirror that has them; the zero Range is all keys. ctx bounds only this
-// call: the Mirror runs until Close. Errors: those of Client.List.
+// Open reads the keys in a range, and returns a Mirror that has them; the zero Range is all keys. It returns when a
+// member has accepted the Mirror's watch. ctx bounds only this call: the Mirror runs until Close.
+//
+// Errors: those of Client.List, and of Client.Watch, such as ErrOverloaded.
 func Open(ctx context.Context, c *client.Client, keys client.Range) (*Mirror, error) {
-	m := &Mirror{client: c, keys: keys, stopped: make(chan struct{})}
+	m := &Mirror{client: c, keys: keys, accepted: make(chan struct{}, 1)}
 	if err := m.load(ctx); err != nil {
 		return nil, err
 	}
 	m.ctx, m.end = context.WithCancelCause(context.Background())
-	go m.run()
+	w, err := m.watchWithin(ctx)
+	if err != nil && !errors.Is(err, client.ErrCompacted) { // a member that says so had room for the watch
+		m.end(err)
+		return nil, err
+	}
+	m.running.Go(func() { m.run(w, err) })
+	m.running.Go(m.verifyEachWatch)
 	return m, nil
+}
+
+// watchWithin is watch with the time limit of a call. The end of ctx ends the Mirror, unless the watch has begun.
+func (m *Mirror) watchWithin(ctx context.Context) (*client.Watch, error) {
+	if _, ok := ctx.Deadline(); !ok {
+		timeout, _ := m.client.Timeout()
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
+	stop := context.AfterFunc(ctx, func() { m.end(ctx.Err()) })
+	w, err := m.watch()
+	if !stop() {
+		return nil, ended(ctx, "no member has accepted the watch")
+	}
+	return w, err
+}
+
+// ended returns the error of a call whose context has ended.
+func ended(ctx context.Context, format string, args ...any) error {
+	return kverr.From(ctx.Err()).Withf(format, args...).WithOutcome(client.NotDone).WithCause(ctx.Err())
 }
 
 // Snapshot returns the newest state of the keys that the Mirror has. It sends no request, takes no lock and copies
@@ -114,15 +141,7 @@ func (m *Mirror) await(ctx context.Context, isWanted func(*Snapshot) bool) (*Sna
 	if ctx.Err() == nil {
 		return nil, m.Err()
 	}
-	return nil, kverr.From(ctx.Err()).Withf("the mirror is still at revision %d", m.Snapshot().revision).
-		WithOutcome(client.NotDone).WithCause(ctx.Err())
-}
-
-// Current reports whether the Mirror runs, and has heard within the last 3 s from a member that had a leader. If not,
-// its keys may be out of date, as when the cluster has no majority or cannot be reached. Even a current Mirror is a
-// moment behind the cluster; see Wait.
-func (m *Mirror) Current() bool {
-	return m.ctx.Err() == nil && time.Since(m.state.Load().received) < currentFor
+	return nil, ended(ctx, "the mirror is still at revision %d", m.Snapshot().revision)
 }
 
 // Done is closed when the Mirror ends.
@@ -135,31 +154,36 @@ func (m *Mirror) Err() error { return context.Cause(m.ctx) }
 // Close ends the Mirror. It may be called repeatedly.
 func (m *Mirror) Close() {
 	m.end(ErrClosed)
-	<-m.stopped
+	m.running.Wait()
 }
 
 func (m *Mirror) publish(s *Snapshot) {
-	before := m.state.Swap(&state{snapshot: s, received: time.Now(), replaced: make(chan struct{})})
+	before := m.state.Swap(&state{snapshot: s, replaced: make(chan struct{})})
 	if before != nil {
 		close(before.replaced)
 	}
 }
 
-// run follows the changes until the Mirror ends. Each try begins with a watch, even after a listing has failed: a watch
-// has no deadline, so its error tells a replaced cluster from one that only has no leader.
-func (m *Mirror) run() {
-	defer close(m.stopped)
+// run follows the changes until the Mirror ends, beginning with the results of watch. Each try begins with a watch,
+// even after a listing has failed: a watch has no deadline, so its error tells a replaced cluster from one that only
+// has no leader.
+func (m *Mirror) run(w *client.Watch, err error) {
 	pauses := &backoff.ExponentialBackOff{
 		InitialInterval: 20 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: time.Second,
 	}
 	for {
 		before := m.Snapshot()
-		err := m.watch()
+		if err == nil {
+			err = m.follow(w)
+		}
 		if errors.Is(err, client.ErrCompacted) {
 			err = m.load(m.ctx)
 		}
 		if isFinal(err) {
 			m.end(err)
+		}
+		if err != nil {
+			m.noteAttempt(err)
 		}
 		if m.Snapshot() != before {
 			pauses.Reset()
@@ -167,18 +191,20 @@ func (m *Mirror) run() {
 		if !wait.Sleep(m.ctx, pauses.NextBackOff()) {
 			return
 		}
+		w, err = m.watch()
 	}
 }
 
-// watch applies changes until the watch fails. ErrCompacted says that the cluster lacks the changes that follow.
-func (m *Mirror) watch() error {
-	s := m.Snapshot()
-	w, err := m.client.Watch(m.ctx, m.keys, client.FromRevision(s.revision+1), client.Progress(progressInterval))
-	if err != nil {
-		return err
-	}
+// watch begins a watch after the revision of the newest Snapshot. The watch ends with the Mirror at the latest.
+func (m *Mirror) watch() (*client.Watch, error) {
+	return m.client.Watch(m.ctx, m.keys, client.FromRevision(m.Snapshot().revision+1),
+		client.Progress(progressInterval), client.AvoidLag(), client.OnAttempt(m.noteAttempt))
+}
+
+// follow applies changes until the watch fails. ErrCompacted says that the cluster lacks the changes that follow.
+func (m *Mirror) follow(w *client.Watch) error {
 	defer w.Close()
-	if w.ClusterID != s.cluster {
+	if w.ClusterID != m.Snapshot().cluster {
 		return client.ErrCompacted
 	}
 	for changes, err := range w.All() {
@@ -186,6 +212,7 @@ func (m *Mirror) watch() error {
 			return err
 		}
 		m.apply(changes)
+		m.evidence.noteMessage(changes)
 	}
 	return nil
 }
@@ -214,8 +241,8 @@ func (m *Mirror) load(ctx context.Context) error {
 		return err
 	}
 	defer l.Close()
-	if m.latest != nil && l.Revision < m.Snapshot().revision { // Client.Reconnect takes any cluster
-		return client.ErrClusterMismatch.Withf("the cluster was replaced by one with a lower revision")
+	if m.latest != nil && l.Revision < m.Snapshot().revision { // also in another cluster: Client.Reconnect takes any
+		return errFallen(m.Snapshot().revision, l.Revision)
 	}
 	keys := btree.NewMap[string, *client.KeyValue]()
 	for kv, err := range l.All() {
@@ -226,6 +253,7 @@ func (m *Mirror) load(ctx context.Context) error {
 	}
 	m.latest = keys
 	m.publish(&Snapshot{cluster: l.ClusterID, revision: l.Revision, keys: keys.Clone()})
+	m.evidence.noteListing()
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -155,13 +156,18 @@ func TestIsCurrentOnlyWithAMajority(t *testing.T) {
 
 func TestGoesOnAfterACompaction(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		compacted := make(chan struct{})
+		var last uint64
+		compact := sync.OnceFunc(func() {
+			w.write(client.OpDelete("a/1"))
+			last = w.write(put("a/2", "new"))
+			must(w.writer.Compact(t.Context(), last))
+		})
 		watchLate := func(
 			ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
 			open grpc.Streamer, opts ...grpc.CallOption,
 		) (grpc.ClientStream, error) {
 			if method == kvv1.KV_Watch_FullMethodName {
-				<-compacted
+				compact()
 			}
 			return open(ctx, desc, cc, method, opts...)
 		}
@@ -169,13 +175,70 @@ func TestGoesOnAfterACompaction(t *testing.T) {
 		defer late.Close()
 		w.mirror = must(mirror.Open(t.Context(), late, client.Prefix("a/")))
 		defer w.mirror.Close()
-		w.write(client.OpDelete("a/1"))
-		last := w.write(put("a/2", "new"))
-		must(w.writer.Compact(t.Context(), last))
-		close(compacted)
 		w.expect(w.wait(last), "a/2=new")
 		w.expect(w.wait(w.write(put("a/3", "new"))), "a/2=new a/3=new")
 	})
+}
+
+func TestOpenEndsIfNoMemberAcceptsTheWatch(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		c := w.interceptWatches(func(ctx context.Context) { <-ctx.Done() })
+		defer c.Close()
+		began := time.Now()
+		_, err := mirror.Open(t.Context(), c, client.Prefix("a/"))
+		timeout, _ := c.Timeout()
+		if !errors.Is(err, client.ErrTimeout) || time.Since(began).Round(time.Second) != timeout {
+			t.Errorf("after %v, Open returns %v", time.Since(began), err)
+		}
+	})
+}
+
+// The member is current here, but the client's link is too slow for the changes.
+func TestIsNotCurrentWithALastingBacklog(t *testing.T) {
+	inWorld(t, 1, func(t *testing.T, w *world) {
+		c := w.interceptWatches(func(context.Context) { time.Sleep(time.Second) })
+		defer c.Close()
+		w.mirror = must(mirror.Open(t.Context(), c, client.Prefix("a/")))
+		defer w.mirror.Close()
+		var last uint64
+		for range 12 {
+			last = w.write(put("a/1", strings.Repeat("x", 600_000)))
+		}
+		w.wait(last - 3)
+		if err := w.mirror.WhyNotCurrent(); !errors.Is(err, mirror.ErrBehind) {
+			t.Errorf("at revision %d of %d, the reason is %v", w.mirror.Snapshot().Revision(), last, err)
+		}
+		w.wait(last)
+		time.Sleep(2 * time.Second)
+		if err := w.mirror.WhyNotCurrent(); err != nil {
+			t.Errorf("with all changes: %v", err)
+		}
+	})
+}
+
+// interceptWatches returns a client that calls before whenever a watch is about to receive a message.
+func (w *world) interceptWatches(before func(context.Context)) *client.Client {
+	intercept := func(
+		ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
+		open grpc.Streamer, opts ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
+		stream, err := open(ctx, desc, cc, method, opts...)
+		if err == nil && method == kvv1.KV_Watch_FullMethodName {
+			stream = interceptedStream{stream, func() { before(ctx) }}
+		}
+		return stream, err
+	}
+	return w.reader.Clone(client.WithDialOptions(grpc.WithStreamInterceptor(intercept)))
+}
+
+type interceptedStream struct {
+	grpc.ClientStream
+	before func()
+}
+
+func (s interceptedStream) RecvMsg(m any) error {
+	s.before()
+	return s.ClientStream.RecvMsg(m)
 }
 
 func TestEndIsVisible(t *testing.T) {

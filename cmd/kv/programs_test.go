@@ -5,7 +5,9 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -165,6 +167,34 @@ func testWatchState(t *testing.T, address string) {
 	if runs > changes/2 { // the last changes may still have been on their way
 		t.Errorf("%d runs for %d changes", runs, changes)
 	}
+}
+
+// The manual's line for a proxy runs as it is written, with a systemctl that prints what the proxy would read.
+func TestWatchStateLineOfTheManual(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("jq"); err != nil {
+		t.Skip("the line needs jq")
+	}
+	page, err := os.ReadFile("../../docs/use/programs.md")
+	must(t, err)
+	found := regexp.MustCompile(`(?m)^kv watch web/ -state -run '(.*)'\r?$`).FindSubmatch(page)
+	if found == nil {
+		t.Fatal("the manual does not have the line")
+	}
+	address, c := oneNode(t)
+	dir := t.TempDir()
+	prelude := "cd " + dir + `; systemctl() { echo "$* with" $(cat servers); }; trap 'echo "run $KV_WATCH_REV"' EXIT; `
+	put(t, c, "web/a", "10.0.0.1")
+	p := background(t, "watch", "web/", "-addr", address, "-timeout", "1m", "-state", "-run", prelude+string(found[1]))
+	p.waitWritten(t, "reload proxy with 10.0.0.1")
+	last, err := c.Delete(t.Context(), "web/a")
+	must(t, err)
+	p.waitWritten(t, fmt.Sprint("run ", last.Revision))
+	if servers, err := os.ReadFile(filepath.Join(dir, "servers")); string(servers) != "10.0.0.1\n" {
+		t.Errorf("without a server, the file has %q: %v", servers, err)
+	}
+	put(t, c, "web/b", "10.0.0.2")
+	p.waitWritten(t, "reload proxy with 10.0.0.2")
 }
 
 func TestWatchRunsOnEtcd(t *testing.T) {

@@ -107,6 +107,7 @@ func (s server) watch(ctx context.Context, r *kvv1.WatchRequest, send sender) er
 		return err
 	}
 	defer w.close()
+	isBehind := s.probeLag(ctx, create.Key)
 	done, pulse := create.StartRevision-1, time.Tick(time.Duration(r.ProgressMs)*time.Millisecond)
 	for h, out := now.Header, new(kvv1.WatchResponse); ; {
 		if out != nil {
@@ -115,6 +116,7 @@ func (s server) watch(ctx context.Context, r *kvv1.WatchRequest, send sender) er
 			} else {
 				out.Header.Revision = out.Changes[len(out.Changes)-1].GetKv().GetModRevision()
 			}
+			out.Behind = isBehind()
 			if err := send(out); err != nil {
 				return err
 			}

@@ -27,7 +27,8 @@ var watch = &command.Command{
 		"watch PREFIX -- PROGRAM ARGUMENT…\n\n" +
 		"With -state, the program runs at the start and after each change. It gets all keys of PREFIX on standard\n" +
 		"input, as list -o jsonl prints them, and their revision in $KV_WATCH_REV. Changes that come while it runs\n" +
-		"lead to one more run. -count then counts the runs.",
+		"lead to one more run. -count then counts the runs. Standard error tells when the keys are not current, and\n" +
+		"when they are current again.",
 	Example: "watch user/ -count 10",
 	MoreExamples: []string{
 		"watch user/ -from-rev 12 -prev -at n2",

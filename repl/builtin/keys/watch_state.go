@@ -5,9 +5,14 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"slices"
+	"sync"
+	"time"
 
 	"kv/client"
 	"kv/client/mirror"
+	"kv/internal/wait"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -37,13 +42,21 @@ func (p *program) runForStates(ctx context.Context, env *command.Env, keys clien
 		return explainDenied(ctx, env, err)
 	}
 	defer m.Close()
+	var stderr wait.Mutex // the program writes there, too
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reporting.Go(func() { reportStaleness(ctx, env, m, &stderr) })
 	runs := uint64(0)
 	for s, err := range m.Snapshots(ctx) {
 		if ctx.Err() != nil { // Ctrl-C is how a watch ends
 			return nil
 		}
 		if err == nil {
+			stderr.Lock()
 			err = p.runForState(ctx, env, s)
+			stderr.Unlock()
 		}
 		runs++
 		if err != nil || runs == count {
@@ -51,6 +64,25 @@ func (p *program) runForStates(ctx context.Context, env *command.Env, keys clien
 		}
 	}
 	return nil
+}
+
+// reportStaleness says when the keys of a mirror are not current, and when they are current again, until ctx or the
+// mirror ends. In between, it names each kind of reason once.
+func reportStaleness(ctx context.Context, env *command.Env, m *mirror.Mirror, stderr *wait.Mutex) {
+	var told []string
+	for wait.Sleep(ctx, 100*time.Millisecond) {
+		stderr.Lock()
+		switch err := m.WhyNotCurrent(); {
+		case m.Err() != nil: // the command fails with that error
+		case err == nil && told != nil:
+			told = nil
+			env.Warn(fmt.Sprintf("The keys are current again, at revision %d.", m.Snapshot().Revision()))
+		case err != nil && !slices.Contains(told, kverr.From(err).Reason):
+			told = append(told, kverr.From(err).Reason)
+			env.Warn(fmt.Sprintf("warning: the keys are not current: %v", err))
+		}
+		stderr.Unlock()
+	}
 }
 
 // runForState runs the program once.

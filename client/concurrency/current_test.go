@@ -1,0 +1,317 @@
+package concurrency_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"kv/client"
+	"kv/client/concurrency"
+	"kv/client/mirror"
+	"kv/internal/wait"
+	"kv/node"
+	"kv/node/nodetest/testsched"
+	"kv/proto/fault"
+	"kv/repl"
+	"kv/repl/command"
+	"kv/repl/session"
+)
+
+// localCopy is a mirror, a registration or `watch -state`, which follows the key service.
+type localCopy struct {
+	// trouble returns why the copy says that it is not current, or "".
+	trouble func() string
+	// err returns why the copy has ended, or nil.
+	err func() error
+	// has reports whether the copy has noticed that the key was given a value.
+	has func(value string) bool
+	// writes: the copy shows that by putting its own value back.
+	writes bool
+}
+
+type opener func(w *world, c *client.Client) (localCopy, error)
+
+// TestCopyIsCurrentOrSaysSo tries each kind of local copy with each trouble.
+func TestCopyIsCurrentOrSaysSo(t *testing.T) {
+	t.Parallel()
+	const onEtcd = "mirror on etcd's API"
+	copies := map[string]opener{
+		"mirror": openMirror, onEtcd: openMirror, "registration": openRegistration, "watch -state": openWatchState,
+	}
+	if runtime.GOOS == "windows" { // watch runs no programs there
+		delete(copies, "watch -state")
+	}
+	for _, trouble := range []struct {
+		name  string
+		nodes int
+		test  func(*world, opener)
+	}{
+		{"lagging member", 3, testLaggingMember},
+		{"refused watch", 1, testRefusedWatch},
+		{"fallen revision", 1, testFallenRevision},
+		{"stalled leader", 1, testStalledLeader},
+	} {
+		for name, open := range copies {
+			t.Run(trouble.name+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				fewWatches := func(cfg *node.Config) { cfg.Bounds.Requests = maxWatches }
+				testsched.Virtual(t, func(t *testing.T) {
+					trouble.test(newWorld(t, trouble.nodes, fewWatches, name == onEtcd), open)
+				})
+			})
+		}
+	}
+}
+
+const maxWatches = 8
+
+func testLaggingMember(w *world, open opener) {
+	ctx := w.t.Context()
+	slow := mustGet(w.Describe("n3"))
+	var reachesAll atomic.Bool
+	local := mustGet(open(w, w.dialWhere(func(address string) bool {
+		return address == slow.KVAddress || reachesAll.Load()
+	})))
+	w.expectCurrent(local)
+
+	// The cluster takes 20 kB a second, of which the link to the slow member carries half.
+	mustDo(w.Break(fault.Fault{Kind: fault.Throttle, From: w.Leader(), To: slow.Name, Rate: 80_000}))
+	var loading sync.WaitGroup
+	defer loading.Wait()
+	load, stop := context.WithCancel(ctx)
+	defer stop()
+	loading.Go(func() {
+		for wait.Sleep(load, 250*time.Millisecond) {
+			_, _ = w.other.Put(load, "load", make([]byte, 5000)) // without the load, the member does not lag
+		}
+	})
+	w.await("the lag", time.Minute, func() bool { return strings.Contains(local.trouble(), "behind") })
+	// Late changes arrive, but they do not make the copy current.
+	w.edit("late")
+	for range 5 {
+		mustGet(w.other.Put(ctx, "services/busy", nil))
+		for range 10 {
+			time.Sleep(100 * time.Millisecond)
+			if local.trouble() == "" {
+				w.t.Fatal("the copy is current at a member that lags")
+			}
+		}
+	}
+	if !local.writes { // a write follows a read, which the slow member does not answer in time
+		w.await("the late change", time.Minute, func() bool { return local.has("late") })
+	}
+
+	reachesAll.Store(true)
+	w.expectCurrent(local)
+}
+
+func testRefusedWatch(w *world, open opener) {
+	var isConnected atomic.Bool
+	isConnected.Store(true)
+	c := w.dialWhere(func(string) bool { return isConnected.Load() })
+	release := w.takeAllWatches()
+	if _, err := open(w, c); !errors.Is(err, client.ErrOverloaded) {
+		w.t.Fatalf("at a full member, the start returns %v", err)
+	}
+	w.expectValue(service, "")
+	release()
+	local := mustGet(open(w, c))
+
+	isConnected.Store(false)
+	mustDo(w.Stop(w.t.Context(), "n1"))
+	mustDo(w.Start(w.t.Context(), "n1"))
+	release = w.takeAllWatches()
+	isConnected.Store(true)
+	w.await("the refusal", 10*time.Second, func() bool { return strings.Contains(local.trouble(), "too many") })
+	if local.writes {
+		w.edit("unwatched")
+		w.await("the key", 2*time.Second, func() bool { return local.has("unwatched") })
+	}
+	release()
+	w.expectCurrent(local)
+}
+
+func testFallenRevision(w *world, open opener) {
+	ctx, dir, old := w.t.Context(), mustGet(w.Describe("n1")).DataDir, w.t.TempDir()
+	whileStopped := func(do func()) {
+		mustDo(w.Stop(ctx, "n1"))
+		do()
+		mustDo(w.Start(ctx, "n1"))
+	}
+	whileStopped(func() { mustDo(os.CopyFS(old, os.DirFS(dir))) })
+	c := w.dial()
+	local := mustGet(open(w, c))
+	whileStopped(func() { time.Sleep(20 * time.Second) }) // failed reads prove nothing
+	w.expectCurrent(local)
+
+	whileStopped(func() {
+		mustDo(os.RemoveAll(dir))
+		mustDo(os.CopyFS(dir, os.DirFS(old)))
+	})
+	lease := mustGet(w.other.Grant(ctx, time.Hour)).ID // it has the ID that the registration's lease had
+	w.await("the end", 5*time.Second, func() bool { return local.err() != nil })
+	if !errors.Is(local.err(), client.ErrClusterMismatch) {
+		w.t.Errorf("the copy has ended with %v", local.err())
+	}
+	time.Sleep(time.Second)
+	if _, err := c.TimeToLive(ctx, lease); err != nil {
+		w.t.Errorf("afterwards, a question for another program's lease returns %v", err)
+	}
+}
+
+func testStalledLeader(w *world, open opener) {
+	pause := fault.Fault{Kind: fault.Pause, Node: "n1"}
+	c := w.dial()
+	mustGet(w.other.Put(w.t.Context(), service, []byte("crashed"), client.WithTTL(2*time.Second)))
+	// A paused node of a playground looks for expired leases until it has to write. So a lease ends early in the pause.
+	mustGet(w.other.Put(w.t.Context(), "brief", nil, client.WithTTL(1100*time.Millisecond)))
+	time.AfterFunc(time.Second, func() { mustDo(w.Break(pause)) })
+	time.AfterFunc(3500*time.Millisecond, func() { w.End(pause) })
+	local, err := open(w, c)
+	time.Sleep(10 * time.Second)
+	if err != nil {
+		w.t.Fatalf("after a crash and a stall, the start returns %v", err)
+	}
+
+	mustDo(w.Break(pause))
+	w.await("the stall", 4*time.Second, func() bool { return local.trouble() != "" })
+	time.Sleep(5 * time.Second)
+	w.End(pause)
+	w.expectCurrent(local)
+}
+
+// expectCurrent checks that a copy becomes current, and then notices a change at once.
+func (w *world) expectCurrent(local localCopy) {
+	w.t.Helper()
+	w.await("a current copy", 15*time.Second, func() bool { return local.trouble() == "" })
+	time.Sleep(5 * time.Second)
+	if local.trouble() != "" || local.err() != nil {
+		w.t.Fatalf("the copy has the trouble %q, and the error %v", local.trouble(), local.err())
+	}
+	value := time.Now().String()
+	w.edit(value)
+	w.await("a change", time.Second, func() bool { return local.has(value) })
+}
+
+// edit gives the key service a value, and leaves it on its lease.
+func (w *world) edit(value string) {
+	lease := client.WithLease(w.get(service).Lease)
+	mustGet(w.other.Put(w.t.Context(), service, []byte(value), lease))
+}
+
+// takeAllWatches leaves the only member no room for a watch, until release is called.
+func (w *world) takeAllWatches() (release func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	for range maxWatches {
+		mustGet(w.other.Watch(ctx, client.Prefix("others/")))
+	}
+	return cancel
+}
+
+// dialWhere is dial for a client that can open connections only to the addresses that isOpen accepts.
+func (w *world) dialWhere(isOpen func(address string) bool) *client.Client {
+	connect := func(ctx context.Context, address string) (net.Conn, error) {
+		if !isOpen(address) {
+			return nil, errors.New("no route")
+		}
+		return testsched.TCP(w.t).Dial(ctx, address, 0)
+	}
+	return w.dial(client.WithDialOptions(grpc.WithContextDialer(connect)))
+}
+
+func textOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func openMirror(w *world, c *client.Client) (localCopy, error) {
+	m, err := mirror.Open(w.t.Context(), c, client.Prefix("services/"))
+	if err != nil {
+		return localCopy{}, err
+	}
+	w.t.Cleanup(m.Close)
+	has := func(value string) bool {
+		kv, _ := m.Snapshot().Get(service)
+		return string(kv.Value) == value
+	}
+	return localCopy{trouble: func() string { return textOf(m.WhyNotCurrent()) }, err: m.Err, has: has}, nil
+}
+
+func openRegistration(w *world, c *client.Client) (localCopy, error) {
+	r, err := concurrency.Register(w.t.Context(), c, service, []byte("here"), time.Minute)
+	if err != nil {
+		return localCopy{}, err
+	}
+	w.t.Cleanup(func() { r.Close(ended()) })
+	has := func(string) bool { return string(w.get(service).Value) == "here" }
+	trouble := func() string { return textOf(r.WhyNotCurrent()) }
+	return localCopy{trouble: trouble, err: r.Err, has: has, writes: true}, nil
+}
+
+func openWatchState(w *world, c *client.Client) (localCopy, error) {
+	run := new(stateRun)
+	shell := repl.New(repl.Config{Client: c, Out: io.Discard, Err: run})
+	shell.Observers = append(shell.Observers, run)
+	var running sync.WaitGroup
+	running.Go(func() { shell.Run(w.t.Context(), "watch services/ -state -run program") })
+	w.t.Cleanup(func() {
+		running.Wait()
+		shell.Close()
+	})
+	w.await("the first run", time.Minute, func() bool { return run.input.Load() != nil || run.err() != nil })
+	has := func(value string) bool { return strings.Contains(*run.input.Load(), fmt.Sprintf("%q", value)) }
+	return localCopy{trouble: run.trouble, err: run.err, has: has}, run.err()
+}
+
+// stateRun records what `watch -state` does. It also stands in for the program, which would stop the virtual time.
+type stateRun struct {
+	command.Output
+	input, lastLine atomic.Pointer[string]
+	failure         atomic.Pointer[error]
+}
+
+func (r *stateRun) Observe(ctx context.Context, c *session.Command) context.Context {
+	r.Output, c.Env.Output = c.Env.Output, r
+	c.OnEnd(func(result session.Result) { r.failure.Store(&result.Err) })
+	return ctx
+}
+
+func (r *stateRun) Program(_ context.Context, p command.Program) (int, error) {
+	input, err := io.ReadAll(p.In)
+	r.input.Store(new(string(input)))
+	return 0, err
+}
+
+// Write takes standard error.
+func (r *stateRun) Write(line []byte) (int, error) {
+	r.lastLine.Store(new(string(line)))
+	return len(line), nil
+}
+
+func (r *stateRun) trouble() string {
+	line := r.lastLine.Load()
+	if line == nil || strings.Contains(*line, "current again") {
+		return ""
+	}
+	return *line
+}
+
+func (r *stateRun) err() error {
+	if err := r.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}

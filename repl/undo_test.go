@@ -194,6 +194,7 @@ func TestLargeChangesHaveNoUndo(t *testing.T) {
 				}
 				if c.verdict == "To undo" {
 					time.Sleep(time.Second) // for the compactor
+					_, p.shown, _ = strings.CutLast(p.shown, "To undo")
 					p.pastes("")
 					p.types(fmt.Sprintf("expect list b/ -count == %d", c.b), 0)
 				}
@@ -220,7 +221,7 @@ func TestUndoOfALargeMoveSavesItsTarget(t *testing.T) {
 		p.fill("a/", 120, "a")
 		p.fill("b/", 120, "b")
 		p.types("move a/ b/ -prefix -force", 0, "an undo may not be possible")
-		_, undo, _ := strings.Cut(p.shown, "To undo")
+		_, undo, _ := strings.CutLast(p.shown, "To undo")
 		for i, line := range strings.Split(undo, "`") {
 			if i%2 == 1 {
 				p.types(line, 0)

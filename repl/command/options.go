@@ -137,17 +137,13 @@ func Seconds(text string) (time.Duration, error) {
 	return Duration(text)
 }
 
-// Since parses the time from which a command looks at the past. A bare number is seconds before now.
+// Since parses the time from which a command looks at the past. It refuses a bare number, which could
+// mean seconds, a Unix time or a revision.
 func Since(text string) (moment.Time, error) {
-	const longest = 1e9 * time.Second // Unix time has been above that since 2001
-	ago, err := Seconds(text)
-	switch {
-	case err != nil:
-		return moment.Parse(text)
-	case ago > longest && bareNumber.MatchString(text):
-		return moment.Time{}, fmt.Errorf("a number means seconds before now; for a Unix time, write @%s", text)
+	if bareNumber.MatchString(text) {
+		return moment.Time{}, fmt.Errorf("a time needs a unit: write %ss for seconds, or @%[1]s for a Unix time", text)
 	}
-	return moment.Time{Ago: ago}, nil
+	return moment.Parse(text)
 }
 
 var bareNumber = words.Regexp(`^\d+(\.\d+)?$`)

@@ -90,6 +90,9 @@ func setValue(f *flag.FlagSet, known *flag.Flag, word string) error {
 func (c *Command) resolvePaths(args []string) error {
 	params := c.signature().Counted()
 	for i := range min(len(args), len(params)) {
+		if params[i].Name == File && args[i] == "" {
+			return Misuse("the name of the FILE is empty")
+		}
 		value, err := valueOf(params[i].Name, args[i])
 		if err != nil {
 			return Misuse("invalid %s %q: %v", params[i].Name, args[i], err)

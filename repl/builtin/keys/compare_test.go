@@ -24,7 +24,7 @@ func TestCompareSinceAtThePrompt(t *testing.T) {
 				time.Sleep(40 * time.Second)
 				must(t, s, "put "+key+" v")
 			}
-			for since, want := range map[string]int{"10": 1, "1m": 2, "1h": 3} {
+			for since, want := range map[string]int{"10s": 1, "1m": 2, "1h": 3} {
 				code, text := run(t, s, "compare -since "+since)
 				isExplained := strings.Contains(text, tooOld) == (since == "1h")
 				if code != print.ExitFailed || strings.Count(text, "add  ") != want || !isExplained {

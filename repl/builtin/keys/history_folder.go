@@ -55,7 +55,7 @@ func (h folderHistory) read(ctx context.Context, env *command.Env, prefix string
 		}
 		var err error
 		if isEmpty && h.by != "" {
-			err = explainNoChanges(ctx, env, h.by)
+			err = h.explainNoChanges(ctx, env)
 		}
 		if err == nil {
 			err = h.reportLosses(env, found)
@@ -93,15 +93,19 @@ func (h folderHistory) reportLosses(env *command.Env, found *client.RangeHistory
 
 // explainNoChanges tells why -by has found no change. It returns an error if the name is certainly that of no user,
 // which only an admin can see.
-func explainNoChanges(ctx context.Context, env *command.Env, name string) error {
+func (h folderHistory) explainNoChanges(ctx context.Context, env *command.Env) error {
+	name, what := h.by, "change"
+	if h.since.time != nil {
+		what = "change since then"
+	}
 	users, _ := env.Client.Users(ctx) // without them, the name may still be right
 	isUser := slices.ContainsFunc(users, func(u client.User) bool { return u.Name == name })
 	seesAllUsers := len(users) > 1 || (len(users) == 1 && users[0].Admin)
 	isBuiltIn := strings.HasPrefix(name, "(") // (member) and (lease) are authors, but no users
 	if !isUser && seesAllUsers && !isBuiltIn {
-		return client.ErrUserNotFound.Withf("there is no user %s, and no change has that author", syntax.Quote(name))
+		return client.ErrUserNotFound.Withf("there is no user %s, and no %s has that author", syntax.Quote(name), what)
 	}
-	env.Note("No change has the author %s. Without -by, each change shows its author.", syntax.Quote(name))
+	env.Note("No %s has the author %s. Without -by, each change shows its author.", what, syntax.Quote(name))
 	return nil
 }
 

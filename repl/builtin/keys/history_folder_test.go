@@ -130,6 +130,7 @@ func TestHistoryExplainsAnAuthorWithoutChanges(t *testing.T) {
 		must(t, ann, "put p/a 1")
 		expectOutput(t, s.shell, "history p/ -prefix -by anne", print.ExitNotFound, "there is no user anne")
 		expectOutput(t, s.shell, "history p/ -prefix -by deploy", 0, "No change has the author deploy")
+		expectOutput(t, s.shell, "history p/ -prefix -by deploy -since 1h", 0, "No change since then has the author")
 		expectOutput(t, s.shell, "history p/ -prefix -by '(lease)'", 0, "No change has the author")
 		expectOutput(t, ann, "history p/ -prefix -by anne", 0, "No change has the author anne") // ann sees no users
 		orPanic(0, s.admin.RemoveUser(t.Context(), "ann"))

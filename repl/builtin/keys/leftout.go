@@ -77,7 +77,10 @@ func describeOverwritten(p *backup.Plan) string {
 		}
 		names = append(names, name)
 	}
-	const text = "%s cannot be taken back, because of a later write: %s"
+	text := "%s cannot be taken back, because of a later write: %s"
+	if p.Same > 0 && p.Changes()+p.Missing+p.Denied == 0 {
+		text += "; the rest is already undone"
+	}
 	return fmt.Sprintf(text, words.Count(p.Overwritten, "key"), someOf(names, p.Overwritten))
 }
 

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -95,6 +96,8 @@ type planRun struct {
 	acceptsConflicts bool
 	// remark, unless it is "", is a note for after the run.
 	remark string
+	// afterConflict, unless it is "", is the advice after a conflict, for a command that would fail again.
+	afterConflict string
 	// saved is the file with the changes, if there is one; see rescue.go.
 	saved string
 
@@ -127,7 +130,7 @@ func (r *planRun) run(ctx context.Context) (any, error) {
 			return nil, err
 		}
 	}
-	result, err := r.apply(ctx)
+	result, err := r.apply(ctx, undo)
 	switch {
 	case r.remark != "":
 		r.env.Note("%s", r.remark)
@@ -202,7 +205,7 @@ func (r *planRun) howToFinish() string {
 }
 
 // apply executes the plan.
-func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
+func (r *planRun) apply(ctx context.Context, undo undoCheck) (backup.Result, error) {
 	env, p := r.env, r.plan
 	defer env.Progress("")
 	if p.Changes() > 0 {
@@ -218,6 +221,7 @@ func (r *planRun) apply(ctx context.Context) (backup.Result, error) {
 		if leftOut := describeLeftOut(p); r.saved != "" && leftOut != "" { // the file lacks these keys
 			env.Warn(leftOut)
 		}
+		undo.announce(ctx)
 		return nil
 	}
 	show := func(done backup.Result) { env.Progress(r.written.howFar(p, done)) }
@@ -238,7 +242,7 @@ func (r *planRun) report(ctx context.Context, result backup.Result, err error) e
 	case errors.Is(err, backup.ErrIncomplete):
 		advice, err = r.leftOut(ctx, result)
 	case errors.Is(err, client.ErrConflict) && r.ifRevision == 0:
-		advice = "To try again: `" + r.line(flagIf(r.yes, "-y")...) + "`"
+		advice = cmp.Or(r.afterConflict, "To try again: `"+r.line(flagIf(r.yes, "-y")...)+"`")
 	case errors.Is(err, client.ErrConflict):
 		advice = "To review the change again: `" + r.line("-dry-run") + "`"
 	case err == nil || isUnwritten:

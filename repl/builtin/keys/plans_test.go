@@ -125,7 +125,7 @@ func TestPlanGivesEachKeyItsValueAndExpiry(t *testing.T) {
 			must(t, s.shell, line+" -dry-run -exit-code")
 		}
 
-		_, undo, found := strings.Cut(output, "To undo")
+		_, undo, found := strings.CutLast(output, "To undo")
 		isOneLine := strings.HasPrefix(undo, ": `undo ")
 		if !found || isOneLine != isAtomic {
 			t.Fatalf("the way to undo is wrong:\n%s", output)
@@ -177,6 +177,9 @@ func TestPlanNeverOverwritesAnotherWriter(t *testing.T) {
 		}
 		s.expect("p/", want, "after the plan")
 		_, advice, _ := strings.Cut(output, "error:")
+		if c.name == "undo" && isAtomic { // the same undo would fail again
+			expectOutput(t, s.shell, advised(advice)[0], print.ExitOK, "p/b")
+		}
 		for _, line := range advised(advice) {
 			if code, text := run(t, s.shell, line); code == print.ExitUsage || code == print.ExitNotFound {
 				t.Errorf("the advice %s has exit code %d:\n%s", line, code, text)
@@ -235,6 +238,42 @@ func TestAdviceFinishesAnInterruptedPlan(t *testing.T) {
 			t.Errorf("%s has exit code %d:\n%s", lines[0], code, text)
 		}
 		s.expect("p/", want, "after the advice")
+	})
+}
+
+// The line from before the first write undoes both the interrupted run and the run that has finished it.
+func TestWarningSaysHowToUndoAllOfALargePlan(t *testing.T) {
+	forEachPlan(t, func(t *testing.T, s *shop, c planCommand, isAtomic bool) {
+		if isAtomic {
+			return
+		}
+		line, _, _ := s.badDeploy(c)
+		before := s.keys("")
+		_, output := s.interrupted(line, 1)
+		warning, _, isFound := strings.Cut(output, "Keep this advice")
+		if !isFound {
+			t.Fatalf("the warning lacks the undo:\n%s", output)
+		}
+		lines := advised(warning)
+		run(t, s.shell, lines[0]) // TestAdviceFinishesAnInterruptedPlan judges this run
+		for _, line := range lines[1:] {
+			must(t, s.shell, line)
+		}
+		s.expect("", before, "after "+warning)
+	})
+}
+
+func TestUndoOfALargePlanSparesOtherUsers(t *testing.T) {
+	forEachPlan(t, func(t *testing.T, s *shop, c planCommand, _ bool) {
+		line, _, _ := s.badDeploy(c)
+		ann, want := s.shellOf(s.user("ann", client.Grants{Read: []string{""}, Write: []string{""}})), s.keys("")
+		_, undo, _ := strings.CutLast(must(t, ann, line), "To undo")
+		must(t, s.shell, "put p/later good; put s/later good")
+		for _, line := range advised(undo) {
+			must(t, ann, line)
+		}
+		want["p/later"], want["s/later"] = "good", "good"
+		s.expect("", want, "after "+undo)
 	})
 }
 
@@ -307,6 +346,7 @@ func TestRevertNamesAKeyThatCannotComeBack(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := openShop(t, func(c *node.Config) { c.MaxClusterVersion = 5 })
 		must(t, s.shell, "put p/a old; put p/s old -ttl 1h; put p/a bad; put p/s bad")
+		expectOutput(t, s.shell, "revert p/ 3 -prefix -dry-run -exit-code", print.ExitNoAnswer, "not known: p/s")
 		for _, wantCode := range []int{print.ExitUnknown, print.ExitFailed} { // the second run writes nothing
 			code, output := run(t, s.shell, "revert p/ 3 -prefix")
 			if code != wantCode || !strings.Contains(output, "not known: p/s") {

@@ -109,6 +109,9 @@ func (r review) verdict() error {
 	p := r.plan
 	leftOut := describeLeftOut(p)
 	if leftOut != "" && !r.isEnough(p.Changes(), p.Missing+p.Denied) {
+		if r.exitCode { // the real run would fail, which is not the same as a change
+			return &print.VerdictError{Text: leftOut, Kind: print.Undecided}
+		}
 		return &print.VerdictError{Text: leftOut}
 	}
 	if leftOut != "" {

@@ -46,6 +46,7 @@ var Undo = &command.Command{
 			run.args, run.sourceFlags = []string{fmt.Sprint(revision)}, flagIf(*partial, "-partial")
 			run.written, run.reviewed = oneRange(enclosing(plan.Keys)), nil
 			run.remark = undoRemark(plan, fmt.Sprintf("Revision %d is already undone", revision))
+			run.afterConflict = "`" + run.line("-partial", "-dry-run") + "` shows what can still be undone."
 			run.acceptsConflicts, plan.AllOrNothing = *partial, !*partial
 			if plan.AllOrNothing && plan.Overwritten > 0 {
 				return nil, refuseOverwritten(run)
@@ -60,7 +61,7 @@ func undoRemark(p *backup.Plan, isUndone string) string {
 	hasWork := p.Changes()+p.Overwritten+p.Missing+p.Denied+p.Leased > 0
 	switch {
 	case hasWork && p.Expired > 0:
-		return words.Count(p.Expired, "old value") + " would have expired by now."
+		return words.Count(p.Expired, "old value") + " would have expired by now. An undo deletes such a key."
 	case hasWork:
 		return ""
 	case p.Expired > 0:
@@ -70,9 +71,12 @@ func undoRemark(p *backup.Plan, isUndone string) string {
 }
 
 func errUndoWhat(env *command.Env) error {
-	const advice = "`%shistory '' -prefix` shows the revisions. A command prints no revision for a script unless it " +
-		"has written exactly one. In a lesson, `learn back` returns to the previous step."
-	return kverr.Advise(command.Misuse("REV is missing"), fmt.Sprintf(advice, env.LineStart))
+	advice := "`" + env.LineStart + "history PREFIX -prefix` shows the revisions. " +
+		"A command prints no revision for a script unless it has written exactly one."
+	if env.Playground != nil {
+		advice += " In a lesson, `learn back` returns to the previous step."
+	}
+	return kverr.Advise(command.Misuse("REV is missing"), advice)
 }
 
 // explainUndo adds the way on to the error of a revision that cannot be undone.

@@ -96,7 +96,7 @@ func TestUndoDeletesAKeyWhoseOldStateHasExpired(t *testing.T) {
 				must(t, s.shell, "put p/k good -ttl 2s")
 				must(t, s.writer("eve"), "put p/k bad -ttl 720h")
 				time.Sleep(3 * time.Second)
-				expectRun(t, s.shell, line, print.ExitOK, "would have expired")
+				expectRun(t, s.shell, line, print.ExitOK, "would have expired by now. An undo deletes such a key.")
 				s.expect("p/", map[string]string{}, "afterwards")
 			})
 		})

@@ -34,8 +34,11 @@ func TestUndoNamesKeysThatWereWrittenSince(t *testing.T) {
 		s.expect("p/", map[string]string{"a": "bad", "b": "fix", "c": "old", "e": "good"}, "after the refusal")
 		partial := advised(output)[0]
 		expectRun(t, s.shell, partial+" -dry-run", print.ExitOK, later)
-		expectRun(t, s.shell, partial, print.ExitOK, later)
-		expectRun(t, s.shell, partial, print.ExitFailed, later) // it has undone no key
+		expectRun(t, s.shell, partial+" -dry-run -exit-code", print.ExitFailed, "would change")
+		expectOutput(t, s.shell, partial, print.ExitOK, later, "!already undone")
+		expectRun(t, s.shell, partial, print.ExitFailed, later+"; the rest is already undone") // it has undone no key
+		expectRun(t, s.shell, partial+" -dry-run -exit-code", print.ExitNoAnswer, later)
+		expectOutput(t, s.shell, "undo ''", print.ExitUsage, "history PREFIX -prefix", "!learn")
 		s.expect("p/", map[string]string{"a": "old", "b": "fix", "c": "old", "e": "good"}, "with -partial")
 	})
 }

@@ -11,9 +11,11 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/internal/pki"
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/syntax"
 )
 
 // An undo reads the old keys from the history. But a restore, an import or a copy of many transactions can push its own
@@ -64,6 +66,14 @@ func (u undoCheck) isGone(ctx context.Context) bool {
 	}
 }
 
+// announce says how to undo a plan of several transactions before its first write, since kv may be killed afterwards.
+func (u undoCheck) announce(ctx context.Context) {
+	if u.plan.Present.Revision == 1 && u.plan.Backup.Revision > 1 { // a restore makes a new cluster's revision jump
+		return
+	}
+	u.env.Warn(u.howToUndo(ctx, 0) + " Keep this advice: a second run offers to undo only its own part.")
+}
+
 // note says how to undo a plan, also one that stopped on the way.
 func (u undoCheck) note(ctx context.Context, r backup.Result) {
 	if r.Put+r.Delete == 0 {
@@ -76,10 +86,7 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 		how = "The cluster had no keys before."
 	case !p.Atomic() && u.isGone(ctx):
 		how = "There is no undo, because the history no longer reaches back to the start of this " + u.verb + "."
-	case u.isTooLarge:
-		how = u.written.outgrown(u.env, p.Present.Revision)
-	}
-	if how == "" {
+	default:
 		how = u.howToUndo(ctx, r.Transaction)
 	}
 	if !u.asks {
@@ -92,6 +99,9 @@ func (u undoCheck) note(ctx context.Context, r backup.Result) {
 // howToUndo returns the lines that take the plan back. transaction is that of backup.Result.
 func (u undoCheck) howToUndo(ctx context.Context, transaction uint64) string {
 	p, before := u.plan, u.plan.Present.Revision
+	if how := u.written.outgrown(u.env, before); u.isTooLarge && how != "" {
+		return how
+	}
 	hasUndo, limit := offersUndo(ctx, u.env)
 	if transaction != 0 && hasUndo {
 		return undoLine(u.env, transaction)
@@ -99,8 +109,12 @@ func (u undoCheck) howToUndo(ctx context.Context, transaction uint64) string {
 	if transaction != 0 { // the revert then spares the writes that came while a person read the question
 		before = transaction - 1
 	}
-	how := revertLines(u.env, before, u.written.ranges()...)
-	if p.AddedLeased > 0 { // a revert spares newer keys with a lease
+	var by string // with it, the revert spares the writes of other users
+	if c := u.env.Client.Credentials(); hasUndo && c != nil && c.Identity().Kind == pki.User {
+		by = c.Identity().Name
+	}
+	how := revertLines(u.env, before, by, u.written.ranges()...)
+	if p.AddedLeased > 0 && by == "" { // such a revert spares newer keys with a lease
 		how += fmt.Sprintf(" It does not delete %s.", words.Count(p.AddedLeased, "expiring key"))
 	}
 	if p.Detached > 0 {
@@ -116,7 +130,7 @@ func noteDeleted(ctx context.Context, env *command.Env, n, revision uint64, keys
 	}
 	how := undoLine(env, revision)
 	if hasUndo, limit := offersUndo(ctx, env); !hasUndo {
-		how = revertLines(env, revision-1, keys...) + limit
+		how = revertLines(env, revision-1, "", keys...) + limit
 	}
 	env.Note("Deleted %s. %s", words.Count(n, "key"), how)
 }
@@ -140,26 +154,34 @@ func offersUndo(ctx context.Context, env *command.Env) (hasUndo bool, limit stri
 	return false, " Below cluster version 6, it cannot bring back keys that were put with -ttl."
 }
 
-// revertLines says how to bring the keys of some ranges back to a revision.
-func revertLines(env *command.Env, revision uint64, ranges ...client.Range) string {
+// revertLines says how to bring the keys of some ranges back to a revision. Unless by is "", only the changes of that
+// user are taken back.
+func revertLines(env *command.Env, revision uint64, by string, ranges ...client.Range) string {
 	var lines []string
 	var warning string
+	later := " That also undoes all later writes"
+	if by != "" {
+		later += " of " + syntax.Quote(by)
+	}
 	for _, keys := range ranges {
 		line, flags := []string{"revert", keys.From, fmt.Sprint(revision)}, []string{"-prefix"}
 		switch keys {
 		case only(keys.From):
 			flags = nil
 		case client.Prefix(""):
-			warning = " That also undoes all later writes."
+			warning = later + "."
 			if !env.Audience.IsAsked() {
 				flags = append(flags, "-y")
 			}
 		case client.Prefix(keys.From):
-			warning = " That also undoes all later writes under this prefix."
+			warning = later + " under this prefix."
 			flags = append(flags, flagIf(endsInName(keys.From), asIs)...)
 		default:
-			warning = " That also undoes all later writes in this range."
+			warning = later + " in this range."
 			line, flags = slices.Delete(line, 1, 2), rangeWords(keys)
+		}
+		if by != "" && keys != only(keys.From) {
+			flags = append(flags, "-by", by)
 		}
 		lines = append(lines, "`"+command.PasteLine(env.LineStart, line, flags)+"`")
 	}

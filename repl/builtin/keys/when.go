@@ -38,9 +38,12 @@ func parseWhen(text string) (when, error) {
 	return when{time: &t}, err
 }
 
-// parseSince reads the time of `compare -since`.
+// parseSince reads the time of -since.
 func parseSince(text string) (when, error) {
 	t, err := command.Nonzero(command.Since)(text)
+	if _, notRevision := command.Uint[uint64](text); notRevision == nil {
+		err = fmt.Errorf("%w; for what has changed after revision %s, write `compare PREFIX -rev %[2]s`", err, text)
+	}
 	return when{time: &t}, err
 }
 

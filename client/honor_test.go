@@ -321,7 +321,7 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 			mustGet(w.other.Put(t.Context(), "k", []byte("v")))
 			mustGet(w.other.Delete(t.Context(), "k"))
 			time.AfterFunc(time.Second, watch.Close)
-			seen := []any{stale.Load(), attempts.Swap(0)}
+			seen := []any{stale.Load()}
 			for _, changes := range itemsOf(watch.All()) {
 				if len(changes.Changes) == 0 {
 					seen = append(seen, "progress")
@@ -330,7 +330,7 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 					seen = append(seen, change.Deleted, change.KV.Value, change.Prev != nil)
 				}
 			}
-			return seen, nil
+			return append(seen, attempts.Swap(0) > 0), nil
 		}
 		tryEachOption(w, "WatchOption", map[string]option{
 			"FromRevision": client.FromRevision(2), "WatchPrev": client.WatchPrev(),

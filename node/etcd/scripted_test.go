@@ -54,7 +54,10 @@ func withScripted(t *testing.T, test func(t *testing.T, c *scripted)) {
 			nextRead:      make(chan error, 2),
 			nextHeader:    make(chan func(), 1),
 		}
-		c.hub = watch.NewHub(watch.Config{Machine: c.machine, Header: c.header, Fresh: func() bool { return true }})
+		c.hub = watch.NewHub(watch.Config{
+			Machine: c.machine, Header: c.header,
+			Fresh: func() bool { return true }, Lags: func() bool { return false },
+		})
 		go c.hub.Run(t.Context())
 		c.etcdClient = connectTo(t, c.serve(t), nil)
 		c.grant(1, 2, 3)

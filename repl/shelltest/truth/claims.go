@@ -157,9 +157,12 @@ var claimsOnMembers = []claim{
 		func(m moment, s said) bool { return !m.surelyLinked(s.who, s.node[0]) }, noticing},
 	{"a member cannot be called", says(`NODE cannot connect to WHO`),
 		func(m moment, s said) bool { return !m.surelyLinked(s.node[0], s.who) }, noticing},
-	{"a member hears a leader that it cannot call", says(`WHO hears? the leader NODE, but cannot connect`),
-		func(m moment, s said) bool { return m.linked(s.node[0], s.who) && !m.surelyLinked(s.who, s.node[0]) },
-		noticing},
+	// After a trouble has ended, a member hears its leader at once, but connects only at its next attempt. So the two
+	// halves of this sentence may be true of different moments.
+	{"a member hears its leader", says(`WHO hears? the leader NODE, but`),
+		func(m moment, s said) bool { return m.linked(s.node[0], s.who) }, noticing},
+	{"a member cannot call its leader", says(`WHO hears? the leader NODE, but cannot connect`),
+		func(m moment, s said) bool { return !m.surelyLinked(s.who, s.node[0]) }, noticing},
 	{"a member answers", says(`^WHO \w+ ok `, `WHO answers? this shell`, `WHO it runs`, `WHO (is|are) back`),
 		func(m moment, s said) bool { return m.answers(s.who) }, noticing},
 	{"a member works", says(`^WHO follower ok \S+ \d+ \d+ \d+`, `WHO (is|are) back`),

@@ -92,6 +92,7 @@ func (r *Replicator) heartbeat(f *follower, target raft.ServerAddress, args *raf
 	if term, _ := r.member.Leader(); term != 0 && !r.leads(args.Term) { // the term is 0 in tests without Raft
 		return raft.ErrLeadershipLost
 	}
+	r.lag.renew()
 	link, err := r.connect(f, target, 0)
 	if err != nil {
 		return err

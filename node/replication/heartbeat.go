@@ -24,10 +24,11 @@ type arrivals struct {
 }
 
 // noteHeartbeat records the arrival of a heartbeat, unless its leader is deposed.
-func (r *Replicator) noteHeartbeat(req *raft.AppendEntriesRequest) {
+func (r *Replicator) noteHeartbeat(req *raft.AppendEntriesRequest, leaderApplied uint64) {
 	if req.Term < r.Term() {
 		return
 	}
+	r.lag.note(leaderApplied)
 	r.arrivalsMu.Lock()
 	defer r.arrivalsMu.Unlock()
 	a, now := &r.arrivals, time.Now()

@@ -31,6 +31,16 @@ func (l *lag) note(index uint64) {
 	l.trim()
 }
 
+// renew keeps the latest mark recent while this member leads. Otherwise the member would seem to lag from the moment
+// when it steps down until the next leader's first heartbeat.
+func (l *lag) renew() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.marks) > 0 {
+		l.marks[len(l.marks)-1].at = time.Now()
+	}
+}
+
 // oldest returns the oldest mark within the limit or, without one, the latest mark. After a start or an outage, that is
 // the first heartbeat, whose index is due at once: the leader may have had it for long.
 func (l *lag) oldest() mark {

@@ -1,9 +1,14 @@
 package replication
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
 func TestLagIsMeasuredInTime(t *testing.T) {
@@ -34,5 +39,20 @@ func TestLagIsMeasuredInTime(t *testing.T) {
 				t.Errorf("%s: behind is %t", c.name, !c.isBehind)
 			}
 		})
+	}
+}
+
+func TestHeartbeatOfADeposedLeaderIsNoMark(t *testing.T) {
+	r := New(Config{ID: "n3", HeartbeatTimeout: time.Second, Member: fakeMember{
+		leader: func() (uint64, raft.ServerID) { return 2, "n2" },
+	}})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel() // no Raft takes the heartbeats
+	for _, term := range []uint64{1, 2} {
+		caller := &kvv1.Caller{ProtocolVersion: 3, Id: []byte("n1"), Addr: []byte("n1:1")}
+		_, err := r.HandleAppend(ctx, &kvv1.AppendEntriesRequest{Caller: caller, Term: term, LeaderAppliedIndex: 100})
+		if err != context.Canceled || r.Lags() != (term == 2) {
+			t.Errorf("after a heartbeat of term %d, Lags returns %t; the error is %v", term, r.Lags(), err)
+		}
 	}
 }

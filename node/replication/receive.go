@@ -41,8 +41,7 @@ func (r *Replicator) HandleAppend(ctx context.Context, in *kvv1.AppendEntriesReq
 	}
 	var busy func() *raft.AppendEntriesResponse
 	if isHeartbeat(req) {
-		r.noteHeartbeat(req)
-		r.lag.note(in.GetLeaderAppliedIndex())
+		r.noteHeartbeat(req, in.GetLeaderAppliedIndex())
 		busy = func() *raft.AppendEntriesResponse { return r.answerForRaft(req) }
 	}
 	r.member.Received(req)

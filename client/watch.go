@@ -37,8 +37,9 @@ type Changes struct {
 	// in the notices of the option Progress.
 	Changes []Change
 	// Behind: the member has not applied what the leader had committed a few seconds ago, or it does not hear from a
-	// leader. Backlog: the member has later revisions, which it has not yet sent. In both cases, the changes may be
-	// old. Members before kv 0.13.0 say neither. On etcd, only Behind is set, and only with AvoidLag.
+	// leader. Backlog: the link or the receiver is too slow. The member has later revisions that it has not yet sent,
+	// or the message has waited for more than 2 s on its way. In both cases, the changes may be old. With members
+	// before kv 0.13.0, neither is set. On etcd, only Behind is set, and only with AvoidLag.
 	Behind, Backlog bool
 }
 
@@ -68,6 +69,7 @@ type Watch struct {
 	report   func(error)                       // see OnAttempt
 	avoidLag bool
 	lagging  laggingMembers
+	transit  transit // of stream
 }
 
 // Watch follows the changes of the keys in a range; the zero Range is all keys. It returns when a
@@ -144,7 +146,8 @@ func (w *Watch) open() error {
 		s.Monitor(w.client.router, 4*watchPulse)
 	}
 	w.assembly.add(s.First) // which has no changes
-	w.stream = s
+	w.stream, w.transit = s, transit{}
+	w.transit.note(s.First, time.Now())
 	w.report(nil)
 	return nil
 }
@@ -172,7 +175,9 @@ func (w *Watch) All() iter.Seq2[Changes, error] {
 				return
 			}
 			w.waits.Reset()
+			w.transit.note(message, time.Now())
 			changes, complete := w.assembly.add(message)
+			changes.Backlog = changes.Backlog || w.transit.delay > maxDelay
 			if complete && (len(changes.Changes) > 0 || w.noticeDue()) {
 				if !yield(changes, nil) {
 					return

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -196,7 +197,12 @@ func TestOpenEndsIfNoMemberAcceptsTheWatch(t *testing.T) {
 // The member is current here, but the client's link is too slow for the changes.
 func TestIsNotCurrentWithALastingBacklog(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		c := w.interceptWatches(func(context.Context) { time.Sleep(time.Second) })
+		var isFast atomic.Bool
+		c := w.interceptWatches(func(context.Context) {
+			if !isFast.Load() {
+				time.Sleep(time.Second)
+			}
+		})
 		defer c.Close()
 		w.mirror = must(mirror.Open(t.Context(), c, client.Prefix("a/")))
 		defer w.mirror.Close()
@@ -208,6 +214,7 @@ func TestIsNotCurrentWithALastingBacklog(t *testing.T) {
 		if err := w.mirror.WhyNotCurrent(); !errors.Is(err, mirror.ErrBehind) {
 			t.Errorf("at revision %d of %d, the reason is %v", w.mirror.Snapshot().Revision(), last, err)
 		}
+		isFast.Store(true)
 		w.wait(last)
 		time.Sleep(2 * time.Second)
 		if err := w.mirror.WhyNotCurrent(); err != nil {

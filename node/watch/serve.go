@@ -16,11 +16,13 @@ const messageBytes = 1 << 20
 // Serve sends the changes that a request asks for, until ctx ends or send fails, whose
 // error it returns. send must not modify them. Other errors: ErrCompacted, and ErrStopping after the end of Run.
 func (h *Hub) Serve(ctx context.Context, req *kvv1.WatchRequest, send func(*kvv1.WatchResponse) error) error {
+	began := time.Now()
 	g := h.NewGroup()
 	progress := &beat{interval: intervalOf(req.GetProgressMs()), wake: g.wake}
 	w, before, err := g.Add(req, func(resp *kvv1.WatchResponse) error {
 		progress.sent(resp.GetHeader().GetRevision())
 		resp.Behind = h.cfg.Lags() || !h.cfg.Fresh()
+		resp.ElapsedMs = uint64(time.Since(began).Milliseconds()) + 1
 		return send(resp)
 	})
 	if err != nil {

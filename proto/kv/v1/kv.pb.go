@@ -1090,7 +1090,10 @@ type WatchResponse struct {
 	// Another member may have later changes.
 	Behind bool `protobuf:"varint,4,opt,name=behind,proto3" json:"behind,omitempty"`
 	// The member has later revisions, which it has not yet sent to this watch.
-	Backlog       bool `protobuf:"varint,5,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	Backlog bool `protobuf:"varint,5,opt,name=backlog,proto3" json:"backlog,omitempty"`
+	// When the member sent this message: the milliseconds since it received the request, rounded up, on a monotonic
+	// clock. The client can tell from it whether the messages queue up on their way. 0 if the member does not say.
+	ElapsedMs     uint64 `protobuf:"varint,6,opt,name=elapsed_ms,json=elapsedMs,proto3" json:"elapsed_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1158,6 +1161,13 @@ func (x *WatchResponse) GetBacklog() bool {
 		return x.Backlog
 	}
 	return false
+}
+
+func (x *WatchResponse) GetElapsedMs() uint64 {
+	if x != nil {
+		return x.ElapsedMs
+	}
+	return 0
 }
 
 var File_kv_v1_kv_proto protoreflect.FileDescriptor
@@ -1247,13 +1257,15 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"no_deletes\x18\a \x01(\bR\tnoDeletes\x12\x1f\n" +
 	"\vprogress_ms\x18\b \x01(\x04R\n" +
 	"progressMs\x124\n" +
-	"\vconsistency\x18\t \x01(\x0e2\x12.kv.v1.ConsistencyR\vconsistency\"\xa5\x01\n" +
+	"\vconsistency\x18\t \x01(\x0e2\x12.kv.v1.ConsistencyR\vconsistency\"\xc4\x01\n" +
 	"\rWatchResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
 	"\achanges\x18\x02 \x03(\v2\r.kv.v1.ChangeR\achanges\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
 	"\x06behind\x18\x04 \x01(\bR\x06behind\x12\x18\n" +
-	"\abacklog\x18\x05 \x01(\bR\abacklog2\xdd\x05\n" +
+	"\abacklog\x18\x05 \x01(\bR\abacklog\x12\x1d\n" +
+	"\n" +
+	"elapsed_ms\x18\x06 \x01(\x04R\telapsedMs2\xdd\x05\n" +
 	"\x02KV\x12,\n" +
 	"\x03Put\x12\x11.kv.v1.PutRequest\x1a\x12.kv.v1.PutResponse\x12,\n" +
 	"\x03Get\x12\x11.kv.v1.GetRequest\x1a\x12.kv.v1.GetResponse\x125\n" +

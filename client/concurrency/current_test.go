@@ -58,6 +58,9 @@ func TestCopyIsCurrentOrSaysSo(t *testing.T) {
 		test  func(*world, opener)
 	}{
 		{"lagging member", 3, testLaggingMember},
+		{"slow link", 1, testSlowLink},
+		{"maintenance", 3, testMaintenance},
+		{"lost majority", 3, testLostMajority},
 		{"refused watch", 1, testRefusedWatch},
 		{"fallen revision", 1, testFallenRevision},
 		{"stalled leader", 1, testStalledLeader},
@@ -87,15 +90,7 @@ func testLaggingMember(w *world, open opener) {
 
 	// The cluster takes 20 kB a second, of which the link to the slow member carries half.
 	mustDo(w.Break(fault.Fault{Kind: fault.Throttle, From: w.Leader(), To: slow.Name, Rate: 80_000}))
-	var loading sync.WaitGroup
-	defer loading.Wait()
-	load, stop := context.WithCancel(ctx)
-	defer stop()
-	loading.Go(func() {
-		for wait.Sleep(load, 250*time.Millisecond) {
-			_, _ = w.other.Put(load, "load", make([]byte, 5000)) // without the load, the member does not lag
-		}
-	})
+	defer w.keepPutting("load", 5000, 250*time.Millisecond)()
 	w.await("the lag", time.Minute, func() bool { return strings.Contains(local.trouble(), "behind") })
 	// Late changes arrive, but they do not make the copy current.
 	w.edit("late")
@@ -114,6 +109,87 @@ func testLaggingMember(w *world, open opener) {
 
 	reachesAll.Store(true)
 	w.expectCurrent(local)
+}
+
+// The member is current here, and the changes fit into the buffers on their way to the client.
+func testSlowLink(w *world, open opener) {
+	var isSlow atomic.Bool
+	connect := func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := testsched.TCP(w.t).Dial(ctx, address, 0)
+		return slowConn{conn, &isSlow}, err
+	}
+	local := mustGet(open(w, w.dial(client.WithDialOptions(grpc.WithContextDialer(connect)))))
+	w.expectCurrent(local)
+
+	isSlow.Store(true)
+	lease := client.WithLease(w.get(service).Lease)
+	for range 25 { // 10 s of the link's time
+		mustGet(w.other.Put(w.t.Context(), service, make([]byte, 4000), lease))
+	}
+	w.await("the delay", 6*time.Second, func() bool { return local.trouble() != "" })
+	isSlow.Store(false)
+	w.expectCurrent(local)
+}
+
+// slowConn receives 10 kB a second while it is slow.
+type slowConn struct {
+	net.Conn
+	isSlow *atomic.Bool
+}
+
+func (c slowConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p[:min(len(p), 1000)])
+	if c.isSlow.Load() {
+		time.Sleep(time.Duration(n) * time.Second / 10_000)
+	}
+	return n, err
+}
+
+// Transfers of leadership and a rolling restart are no trouble.
+func testMaintenance(w *world, open opener) {
+	ctx := w.t.Context()
+	local := mustGet(open(w, w.dial()))
+	mustDo(w.Break(fault.Fault{Kind: fault.Delay, Delay: 100 * time.Millisecond}))
+	defer w.keepPutting("services/busy", 1, 100*time.Millisecond)()
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	poll, stop := context.WithCancel(ctx)
+	defer stop()
+	polling.Go(func() {
+		for wait.Sleep(poll, 10*time.Millisecond) {
+			if trouble := local.trouble(); trouble != "" {
+				w.t.Errorf("a false alarm: %s", trouble)
+				return
+			}
+		}
+	})
+	for _, name := range []string{"n2", "n3", "n1", "n2"} { // each member follows, leads and steps down
+		time.Sleep(4 * time.Second)
+		mustGet(w.other.TransferLeadership(ctx, name))
+	}
+	for _, name := range w.Names() {
+		time.Sleep(4 * time.Second)
+		mustDo(w.Stop(ctx, name))
+		mustDo(w.Start(ctx, name))
+	}
+	time.Sleep(4 * time.Second)
+}
+
+func testLostMajority(w *world, open opener) {
+	local := mustGet(open(w, w.dial()))
+	w.expectCurrent(local)
+	for _, name := range w.Names() {
+		if name != w.Leader() {
+			mustDo(w.Kill(w.t.Context(), name))
+		}
+	}
+	w.await("the outage", 7*time.Second, func() bool { return local.trouble() != "" })
+	for range 100 {
+		time.Sleep(100 * time.Millisecond)
+		if trouble := local.trouble(); !strings.Contains(trouble, "majority") || len(trouble) > 160 {
+			w.t.Fatalf("the copy has the trouble %q", trouble)
+		}
+	}
 }
 
 func testRefusedWatch(w *world, open opener) {
@@ -208,6 +284,21 @@ func (w *world) expectCurrent(local localCopy) {
 func (w *world) edit(value string) {
 	lease := client.WithLease(w.get(service).Lease)
 	mustGet(w.other.Put(w.t.Context(), service, []byte(value), lease))
+}
+
+// keepPutting puts a value of some size after each pause, until stop is called.
+func (w *world) keepPutting(key string, size int, pause time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	var putting sync.WaitGroup
+	putting.Go(func() {
+		for wait.Sleep(ctx, pause) {
+			_, _ = w.other.Put(ctx, key, make([]byte, size)) // the next put makes up for a failure
+		}
+	})
+	return func() {
+		cancel()
+		putting.Wait()
+	}
 }
 
 // takeAllWatches leaves the only member no room for a watch, until release is called.

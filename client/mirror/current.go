@@ -3,6 +3,8 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +15,7 @@ import (
 
 // This file decides whether a Mirror is current. A message of its watch confirms the keys if two things are true:
 //
-//   - The message says neither that the member is behind, nor that more changes are waiting.
+//   - The message says neither that the member is behind, nor that the watch has a backlog.
 //   - Since the member has accepted the watch, a linearizable read has shown that the store's revision has not fallen.
 //     A store that was put back to an old copy keeps its cluster ID. It accepts the watch, as one that begins in the
 //     future, and then reports that nothing changes.
@@ -26,10 +28,12 @@ const currentFor = 6 * progressInterval
 var ErrBehind error = errBehind
 
 var (
-	errBehind  = &kverr.Error{Reason: "BEHIND", Outcome: kverr.NotDone, Text: "the member is behind its leader"}
-	errBacklog = errBehind.Withf("the member has more changes than it could send so far")
-	errSilence = client.ErrTimeout.Withf("no member with a leader has confirmed the keys for %v", currentFor).
-			WithOutcome(client.NotDone)
+	errBehind = &kverr.Error{
+		Reason: "BEHIND", Outcome: kverr.NotDone, Text: "the member is behind its leader, or has no leader",
+	}
+	errBacklog = errBehind.Withf("the changes come faster than they can be received")
+	errSilence = client.ErrTimeout.WithOutcome(client.NotDone).
+			Withf("no confirmation for %v: the cluster has lost its majority, or does not answer in time", currentFor)
 )
 
 // Current reports whether the Mirror runs, and a member has confirmed its keys within the last 3 s. A member does so
@@ -49,8 +53,16 @@ func (m *Mirror) WhyNotCurrent() error {
 	if time.Since(e.confirmed) < currentFor {
 		return nil
 	}
-	return cmp.Or[error](e.refusal, e.lag, e.readErr, errSilence)
+	err := cmp.Or[error](e.trouble, e.readErr, errSilence)
+	if slices.ContainsFunc(signsOfSilence, func(sign error) bool { return errors.Is(err, sign) }) {
+		return errSilence
+	}
+	return err
 }
+
+// signsOfSilence are the errors that tell only how an attempt has ended. They would blame the member that was tried
+// last, which may be the only one that still runs.
+var signsOfSilence = []error{client.ErrTimeout, client.ErrLostConnection, client.ErrNoLeader, client.ErrStopping}
 
 // Verify checks by a linearizable read that the store has reached the Mirror's revision. If not, the store has lost
 // writes, and Verify ends the Mirror with ErrClusterMismatch. The Mirror calls Verify itself after each new connection.
@@ -99,7 +111,7 @@ func (m *Mirror) noteAttempt(err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil {
-		e.refusal = err
+		e.trouble = err
 		return
 	}
 	e.watches++
@@ -108,21 +120,21 @@ func (m *Mirror) noteAttempt(err error) {
 
 // evidence is what a Mirror knows about the age of its keys.
 type evidence struct {
-	mu        sync.Mutex // guards what follows
-	confirmed time.Time  // zero if a member has since said that it is behind
-	watches   uint64     // how often a member has accepted the watch
-	verified  uint64     // the value of watches before the last successful Verify
+	mu          sync.Mutex // guards what follows
+	confirmed   time.Time  // zero if the same member has since said that it is behind
+	watches     uint64     // how often a member has accepted the watch
+	confirmedBy uint64     // the value of watches at the last confirmation by a message
+	verified    uint64     // the value of watches before the last successful Verify
 
 	// The reasons why a confirmation is missing.
-	refusal error // why the watch was interrupted
-	lag     error // why a message may be old
+	trouble error // why the watch was interrupted, or why its last message may be old
 	readErr error // why the last Verify has failed
 }
 
 func (e *evidence) noteListing() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.confirmed, e.refusal, e.lag = time.Now(), nil, nil
+	e.confirmed, e.trouble = time.Now(), nil
 }
 
 func (e *evidence) noteMessage(c client.Changes) {
@@ -130,11 +142,14 @@ func (e *evidence) noteMessage(c client.Changes) {
 	defer e.mu.Unlock()
 	switch {
 	case c.Behind:
-		e.confirmed, e.refusal, e.lag = time.Time{}, nil, errBehind
+		e.trouble = errBehind
+		if e.confirmedBy == e.watches { // a member that has just restarted does not disprove the word of another one
+			e.confirmed = time.Time{}
+		}
 	case c.Backlog: // one large transaction causes a backlog, too, so only a lasting one counts
-		e.refusal, e.lag = nil, errBacklog
+		e.trouble = errBacklog
 	case e.verified == e.watches:
-		e.confirmed, e.refusal, e.lag = time.Now(), nil, nil
+		e.confirmed, e.confirmedBy, e.trouble = time.Now(), e.watches, nil
 	}
 }
 

@@ -28,7 +28,7 @@ var watch = &command.Command{
 		"With -state, the program runs at the start and after each change. It gets all keys of PREFIX on standard\n" +
 		"input, as list -o jsonl prints them, and their revision in $KV_WATCH_REV. Changes that come while it runs\n" +
 		"lead to one more run. -count then counts the runs. Standard error tells when the keys are not current, and\n" +
-		"when they are current again.",
+		"when they are current again. -state does not work with -at, -from-rev or -prev.",
 	Example: "watch user/ -count 10",
 	MoreExamples: []string{
 		"watch user/ -from-rev 12 -prev -at n2",

@@ -222,7 +222,7 @@ func TestUndoOutsideAPlayground(t *testing.T) {
 	s := New(Config{Out: &out, Err: &out})
 	defer s.Close()
 	s.Run(t.Context(), "undo")
-	if !strings.Contains(out.String(), "`history '' -prefix`") || strings.Contains(out.String(), "heal") {
+	if !strings.Contains(out.String(), "`history PREFIX -prefix`") || strings.Contains(out.String(), "heal") {
 		t.Errorf("the answer is %s", &out)
 	}
 }

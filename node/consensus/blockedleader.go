@@ -196,14 +196,15 @@ func (b *blockedLeader) agrees(ctx context.Context, candidate string, req *kvv1.
 	return !b.isServed(ctx, leader, req.GetTerm()) && <-reachesCandidate && b.canVote()
 }
 
-// isServed reports whether this member can connect to the leader and hears it, within connectPatience.
+// isServed reports whether this member connects to the leader and gets a new message from it, within connectPatience.
 func (b *blockedLeader) isServed(ctx context.Context, leader Server, term uint64) bool {
 	ctx, cancel := b.cfg.Clock.WithTimeout(ctx, connectPatience(b.cfg))
 	defer cancel()
+	began := time.Now()
 	if !b.canConnect(ctx, leader.ID) {
 		return false
 	}
-	for !b.hears(leader, term) {
+	for !b.hears(leader, term) || b.info.lastHeard().Before(began) {
 		if !wait.Sleep(ctx, checkEvery) {
 			return false
 		}

@@ -114,7 +114,9 @@ func TestBlockedLeaderHandsOver(t *testing.T) {
 				}
 
 				block(cluster, c.blocks)
-				time.Sleep(2 * time.Second) // a follower that the leader cannot call gives it up
+				if strings.Contains(c.blocks, "1>"+c.at[1:]) { // it forwards requests until it gives its leader up
+					time.Sleep(2 * time.Second)
+				}
 				began := time.Now()
 				if !repeatFor(t, c.within, kv, c.request) {
 					t.Fatalf("%s has not served within %s", c.at, c.within)

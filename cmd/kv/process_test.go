@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -40,10 +39,6 @@ func (p *process) text() string {
 	return p.output.String()
 }
 
-// addressRace is what the race detector reports if the address of a member changes: hashicorp/raft replaces its record
-// of the member while it reads the ID, which stays the same (https://github.com/hashicorp/raft/issues/681).
-var addressRace = regexp.MustCompile(`(?s)WARNING: DATA RACE\n[^=]*raft\.\(\*Raft\)\.startStopReplication\(\)[^=]*=====`)
-
 // start starts `kv node ARGS`. The end of the test kills it, and shows what it wrote if the test failed.
 func start(t testing.TB, env []string, args ...string) *process {
 	t.Helper()
@@ -69,7 +64,7 @@ func startCommand(t testing.TB, cmd *exec.Cmd) *process {
 		p.cmd.Process.Kill()
 		<-p.exited
 		for _, trouble := range []string{"WARNING: DATA RACE", "panic: ", "fatal error: "} {
-			if strings.Contains(addressRace.ReplaceAllString(p.text(), ""), trouble) {
+			if strings.Contains(p.text(), trouble) {
 				t.Errorf("a node wrote %q", trouble)
 			}
 		}

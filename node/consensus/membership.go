@@ -90,15 +90,17 @@ func (m *membership) SetServer(id, address string) error {
 			}
 		}
 	}
-	add := (*raft.Raft).AddNonvoter
-	switch s := m.info.server(id); {
-	case s.ID == id && s.Address == address:
+	if s := m.info.server(id); s.ID == id && s.Address == address {
 		return nil
-	case s.Voter:
-		add = (*raft.Raft).AddVoter
 	}
-	return m.change(func(r *raft.Raft) raft.Future {
-		return add(r, raft.ServerID(id), raft.ServerAddress(address), 0, m.cfg.ElectionTimeout)
+	return m.library.replicator.Move(raft.ServerID(id), raft.ServerAddress(address), func() error {
+		add := (*raft.Raft).AddNonvoter
+		if m.info.server(id).Voter {
+			add = (*raft.Raft).AddVoter
+		}
+		return m.change(func(r *raft.Raft) raft.Future {
+			return add(r, raft.ServerID(id), raft.ServerAddress(address), 0, m.cfg.ElectionTimeout)
+		})
 	})
 }
 

@@ -35,6 +35,7 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	if isHeartbeat(args) {
 		return r.heartbeat(f, target, args, resp)
 	}
+	f.recordInUse.Store(false)
 	if len(args.Entries) > 0 && r.withholds(args.Term) {
 		return errWithheld
 	}
@@ -60,10 +61,11 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		}
 		return err
 	}
-	if now := r.member.Address(id); now != "" && now != target {
-		// Raft would record the success without the lock that guards the follower's address, which is changing
-		// (updateLastAppended). Without entries it records nothing, and sends them again.
-		args.Entries = nil
+	if resp.Term > args.Term && !r.mayUseRecord(f, target) {
+		return errMoving
+	}
+	if resp.Success && len(args.Entries) > 0 && !r.mayUseRecord(f, target) {
+		args.Entries = nil // Raft records nothing then, and sends the entries again
 	}
 	return nil
 }

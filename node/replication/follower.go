@@ -2,6 +2,7 @@ package replication
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -73,6 +74,9 @@ type follower struct {
 	idle     wait.Mutex // held during an append that has a commit index and no entries
 
 	restarted chan struct{} // buffered by one: the follower has restarted, and there is a connection to it
+
+	// recordInUse is set while Raft may read its record of the follower without the lock; see move.go.
+	recordInUse atomic.Bool
 
 	mu sync.Mutex // guards all below
 	// link is that of Raft's last call, nil before the first that got one.

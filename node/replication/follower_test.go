@@ -50,16 +50,6 @@ func TestStatesOfAFollower(t *testing.T) {
 	})
 }
 
-// Raft's address of a follower has a lock, which Raft does not hold when it records entries.
-func TestNoEntryIsConfirmedWhileTheAddressChanges(t *testing.T) {
-	withPair(t, func(p *pair) {
-		p.address.Store(raft.ServerAddress("moved:1"))
-		result := p.send(1, 1, 0)
-		p.take().Respond(accepted, nil)
-		result.expect(true, 0)
-	})
-}
-
 func TestLeavingMemberGetsNoEntries(t *testing.T) {
 	withPair(t, func(p *pair) {
 		p.address.Store(raft.ServerAddress(""))

@@ -137,6 +137,7 @@ type Replicator struct {
 	commits   chan struct{} // buffered by one: a follower may lack the commit index
 
 	asked atomic.Pointer[campaignRequest] // the last one that may have arrived; nil for none
+	move  atomic.Pointer[move]            // nil for none
 
 	// As a follower:
 	requests   chan raft.RPC // unbuffered, so that a request whose caller has given up never reaches Raft

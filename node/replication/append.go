@@ -35,7 +35,7 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	if isHeartbeat(args) {
 		return r.heartbeat(f, target, args, resp)
 	}
-	f.recordInUse.Store(false)
+	f.callBegan(target)
 	if len(args.Entries) > 0 && r.withholds(args.Term) {
 		return errWithheld
 	}
@@ -61,11 +61,12 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		}
 		return err
 	}
-	if resp.Term > args.Term && !r.mayUseRecord(f, target) {
+	if resp.Term > args.Term && !r.mayUseRecord(f) {
 		return errMoving
 	}
-	if resp.Success && len(args.Entries) > 0 && !r.mayUseRecord(f, target) {
-		args.Entries = nil // Raft records nothing then, and sends the entries again
+	if resp.Success && len(args.Entries) > 0 && !r.mayUseRecord(f) {
+		args.Entries = nil // Raft records nothing then, and sends the entries again without a pause of its own
+		wait.Sleep(ctx, r.cfg.HeartbeatTimeout/200)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,15 +74,16 @@ type follower struct {
 
 	restarted chan struct{} // buffered by one: the follower has restarted, and there is a connection to it
 
-	// recordInUse is set while Raft may read its record of the follower without the lock; see move.go.
-	recordInUse atomic.Bool
-
 	mu sync.Mutex // guards all below
 	// link is that of Raft's last call, nil before the first that got one.
 	link  Link
 	state state
 	// pipeline is not nil in statePipeline, and nil otherwise. It may have ended, with answers that Raft has yet to collect.
 	pipeline *pipeline
+	// target is the address in Raft's last call for an append or a snapshot. recordInUse is set at the end of that
+	// call if Raft then reads its record of the follower without a lock. See move.go.
+	target      raft.ServerAddress
+	recordInUse bool
 
 	Progress
 	// matchTerm is the term of the entry Match.

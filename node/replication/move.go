@@ -15,7 +15,9 @@ import (
 //
 //   - While a follower moves, Raft gets no such answer to a call for the old address. A call for the new address shows
 //     that the record has been replaced.
-//   - A move begins only when Raft is done with the last such answer. Raft's next call for that follower shows that.
+//   - A move begins only when Raft is done with the last such answer, which Raft's next call for that follower shows.
+//     If a follower moves from A to B and back, the second move also waits until Raft has made a call for B. Otherwise
+//     a call from before the first move would pass for a call for the new address.
 
 // errMoving takes the place of an answer with a later term. Raft learns the term from its next call.
 var errMoving = errors.New("the follower's address is changing")
@@ -26,35 +28,40 @@ type move struct {
 	to raft.ServerAddress
 }
 
-// Move calls change, which gives a member another address in Raft's configuration. It may first wait for half a
-// heartbeat timeout, which is the longest pause between two calls of an idle Raft. Calls must not overlap.
+// Move calls change, which gives a member another address in Raft's configuration. Calls must not overlap.
+//
+// Move may first wait for Raft's next call, which an idle Raft makes within half a heartbeat timeout. It waits for at
+// most a whole timeout, because Raft makes no further call if it cannot read its log.
 func (r *Replicator) Move(id raft.ServerID, to raft.ServerAddress, change func() error) error {
 	r.move.Store(&move{id, to})
 	defer r.move.Store(nil)
-	if f := r.followers.get(id); f != nil {
-		r.awaitNextCall(f)
+	ctx, cancel := context.WithTimeout(r.network.Context(), r.cfg.HeartbeatTimeout)
+	defer cancel()
+	f := r.followers.get(id)
+	for f != nil && r.leads(f.term) && !f.mayMove(to) && ctx.Err() == nil {
+		wait.Sleep(ctx, r.cfg.HeartbeatTimeout/200)
 	}
 	return change()
 }
 
-// awaitNextCall waits until Raft no longer reads its record of a follower. It has a timeout, because Raft makes no
-// further call if it cannot read its log.
-func (r *Replicator) awaitNextCall(f *follower) {
-	ctx, cancel := context.WithTimeout(r.network.Context(), r.cfg.HeartbeatTimeout)
-	defer cancel()
-	for f.recordInUse.Load() && r.leads(f.term) {
-		if !wait.Sleep(ctx, r.cfg.HeartbeatTimeout/200) {
-			return
-		}
-	}
+func (f *follower) mayMove(to raft.ServerAddress) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.recordInUse && f.target != to
 }
 
-// mayUseRecord reports whether the call for a target may return an answer after which Raft reads its record.
-func (r *Replicator) mayUseRecord(f *follower, target raft.ServerAddress) bool {
-	f.recordInUse.Store(true) // first, so that either Move sees this mark, or this call sees the move
-	if m := r.move.Load(); m != nil && m.id == f.id && m.to != target {
-		f.recordInUse.Store(false)
-		return false
-	}
-	return true
+// callBegan records a call of Raft for an append or a snapshot.
+func (f *follower) callBegan(target raft.ServerAddress) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.target, f.recordInUse = target, false
+}
+
+// mayUseRecord reports whether Raft's call for a follower may return an answer after which Raft reads its record.
+func (r *Replicator) mayUseRecord(f *follower) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	m := r.move.Load()
+	f.recordInUse = m == nil || m.id != f.id || m.to == f.target
+	return f.recordInUse
 }

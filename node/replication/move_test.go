@@ -87,3 +87,21 @@ func TestMoveWaitsForTheNextCall(t *testing.T) {
 		result.expect(true, 0)
 	})
 }
+
+// The call for the follower's first address is still under way when the follower moves back to that address.
+func TestMoveBackWaitsForACallForTheOtherAddress(t *testing.T) {
+	withPair(t, func(p *pair) {
+		first := p.send(1, 1, 0)
+		request := p.take()
+		p.duringMove("n2", "moved:1", func() {})
+		changed := make(chan struct{})
+		go p.duringMove("n2", followerAddress, func() { close(changed) })
+		time.Sleep(p.leader.cfg.HeartbeatTimeout / 2)
+		if wait.IsClosed(changed) {
+			p.Error("the address has changed back during a call for it")
+		}
+		request.Respond(accepted, nil)
+		first.expect(true, 1)
+		<-changed
+	})
+}

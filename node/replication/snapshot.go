@@ -18,7 +18,7 @@ var ErrSnapshotStalled = errors.New("the snapshot made no progress")
 // has another length, if the follower waits too long for a part, or if it stops making progress and answering heartbeats.
 func (r *Replicator) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	ctx, f := r.network.Context(), r.followers.in(args.Term, id)
-	f.recordInUse.Store(false)
+	f.callBegan(target)
 	header := snapshotHeaderToProto(args)
 	header.Lineage = r.cfg.Guard.Lineage()
 	out, err := r.sendSnapshot(ctx, f, target, header, data)
@@ -35,7 +35,7 @@ func (r *Replicator) InstallSnapshot(id raft.ServerID, target raft.ServerAddress
 	if resp.Success && resp.Term <= args.Term {
 		f.snapshotAccepted(args.LastLogIndex)
 	}
-	if resp.Term > args.Term && !r.mayUseRecord(f, target) {
+	if resp.Term > args.Term && !r.mayUseRecord(f) {
 		return errMoving
 	}
 	return nil

@@ -9,8 +9,8 @@ import (
 	"kv/node/nodetest/testsched"
 )
 
-// A follower moves back and forth while the leader sends it entries. Each move must commit, also if it needs the vote
-// of that follower. With -race, the test also checks the rules of replication/move.go against the library.
+// A follower moves back and forth while the leader sends it entries. Each move must commit, also if the majority needs
+// that follower. With -race, the test also checks the rules of replication/move.go against the library.
 func TestFollowerMovesUnderLoad(t *testing.T) {
 	t.Parallel()
 	for name, followers := range map[string][]string{"two voters": {"n2"}, "three voters": {"n2", "n3"}} {

@@ -114,7 +114,8 @@ func TestBlockedLeaderHandsOver(t *testing.T) {
 				}
 
 				block(cluster, c.blocks)
-				if strings.Contains(c.blocks, "1>"+c.at[1:]) { // it forwards requests until it gives its leader up
+				// A follower that n1 cannot call still forwards requests to n1, until it gives n1 up as its leader.
+				if strings.Contains(c.blocks, "1>"+c.at[1:]) {
 					time.Sleep(2 * time.Second)
 				}
 				began := time.Now()

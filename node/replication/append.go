@@ -61,11 +61,12 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		}
 		return err
 	}
-	if resp.Term > args.Term && !r.mayUseRecord(f) {
+	if resp.Term > args.Term && !r.claimRecord(f) {
 		return errMoving
 	}
-	if resp.Success && len(args.Entries) > 0 && !r.mayUseRecord(f) {
-		args.Entries = nil // Raft records nothing then, and sends the entries again without a pause of its own
+	if resp.Success && len(args.Entries) > 0 && !r.claimRecord(f) {
+		// Without entries, Raft records nothing and sends the entries again at once. The sleep slows that loop down.
+		args.Entries = nil
 		wait.Sleep(ctx, r.cfg.HeartbeatTimeout/200)
 	}
 	return nil

@@ -18,6 +18,8 @@ import (
 //   - A move begins only when Raft is done with the last such answer, which Raft's next call for that follower shows.
 //     If a follower moves from A to B and back, the second move also waits until Raft has made a call for B. Otherwise
 //     a call from before the first move would pass for a call for the new address.
+//
+// The read and the write can still overlap if Move gives up its wait, or if the leader fails to store the change.
 
 // errMoving takes the place of an answer with a later term. Raft learns the term from its next call.
 var errMoving = errors.New("the follower's address is changing")
@@ -30,8 +32,8 @@ type move struct {
 
 // Move calls change, which gives a member another address in Raft's configuration. Calls must not overlap.
 //
-// Move may first wait for Raft's next call, which an idle Raft makes within half a heartbeat timeout. It waits for at
-// most a whole timeout, because Raft makes no further call if it cannot read its log.
+// Move may first wait for Raft's next call, which an idle Raft makes within half a heartbeat timeout. Move waits for at
+// most a whole timeout, because Raft makes no further call if Raft cannot read its log.
 func (r *Replicator) Move(id raft.ServerID, to raft.ServerAddress, change func() error) error {
 	r.move.Store(&move{id, to})
 	defer r.move.Store(nil)
@@ -57,8 +59,9 @@ func (f *follower) callBegan(target raft.ServerAddress) {
 	f.target, f.recordInUse = target, false
 }
 
-// mayUseRecord reports whether Raft's call for a follower may return an answer after which Raft reads its record.
-func (r *Replicator) mayUseRecord(f *follower) bool {
+// claimRecord reports whether Raft's current call may return an answer after which Raft reads the follower's record.
+// If so, the record counts as in use until Raft's next call.
+func (r *Replicator) claimRecord(f *follower) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := r.move.Load()

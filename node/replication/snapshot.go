@@ -35,7 +35,7 @@ func (r *Replicator) InstallSnapshot(id raft.ServerID, target raft.ServerAddress
 	if resp.Success && resp.Term <= args.Term {
 		f.snapshotAccepted(args.LastLogIndex)
 	}
-	if resp.Term > args.Term && !r.mayUseRecord(f) {
+	if resp.Term > args.Term && !r.claimRecord(f) {
 		return errMoving
 	}
 	return nil

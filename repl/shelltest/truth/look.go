@@ -107,7 +107,7 @@ func (w *world) demandNames(m moment, answers map[string]statement) {
 	}
 	for _, name := range m.voters {
 		member, isLed := m.members[name], m.mustFindLeader() && !m.isHeld()
-		if member.state == down && !member.hidden && len(m.faults) == 0 && len(m.blocks) == 0 {
+		if member.state == down && !member.hidden && len(m.faults) == 0 && !m.blocksCallsTo(name) {
 			demand(why, `^Now: .*`+name+`[^.]* (refuses? connections|not running)`, name+" is down")
 		}
 		finding := `^(warning|bad) ` + name + ` `

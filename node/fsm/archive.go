@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 )
 
 // The history loses the changes of all keys alike, so busy keys would push out the changes of quiet keys. From cluster
@@ -28,6 +30,9 @@ type archive struct {
 	// history, without a gap. So the version that an archived put has made needs no room of its own: it exists right
 	// before the history, or a later archived change has replaced it.
 	runs []run
+	// index sorts the changes of the runs by their revisions. The first read that needs it does that work, so writes
+	// do not pay for it. Code that changes the runs must end with indexed.
+	index func() []*archived
 	// losses have a tombstone for each folder that has lost changes. Its key is the folder, and its field deleted is
 	// the revision of the last of those changes.
 	losses tombstones
@@ -103,24 +108,69 @@ func (r Range) folders() iter.Seq[Range] {
 	}
 }
 
-// changesFrom yields the archived changes of a range from a revision on. Those of each key are in their order. It
-// visits only the folders of the range.
-func (a *archive) changesFrom(r Range, revision uint64) iter.Seq[Change] {
-	return func(yield func(Change) bool) {
+// runsIn returns the runs of the folders whose names are in a range.
+func (a *archive) runsIn(names Range) []run {
+	runs := a.runs[sort.Search(len(a.runs), func(i int) bool { return a.runs[i].folder >= names.From }):]
+	return runs[:sort.Search(len(runs), func(i int) bool { return !names.below(runs[i].folder) })]
+}
+
+// runsAround yields the runs of all folders that can have a key of a range.
+func (a *archive) runsAround(r Range) iter.Seq[run] {
+	return func(yield func(run) bool) {
 		for names := range r.folders() {
-			first := sort.Search(len(a.runs), func(i int) bool { return a.runs[i].folder >= names.From })
-			for _, run := range a.runs[first:] {
-				if !names.below(run.folder) {
-					break
-				}
-				for _, c := range run.from(revision) {
-					if r.Contains(c.Item.Key) && !yield(c.Change) {
-						return
-					}
+			for _, run := range a.runsIn(names) {
+				if !yield(run) {
+					return
 				}
 			}
 		}
 	}
+}
+
+// changesFrom yields the archived changes of a range from a revision on. Those of each key are in their order. It
+// visits only the folders of the range.
+func (a *archive) changesFrom(r Range, revision uint64) iter.Seq[Change] {
+	return func(yield func(Change) bool) {
+		for run := range a.runsAround(r) {
+			for _, c := range run.from(revision) {
+				if r.Contains(c.Item.Key) && !yield(c.Change) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// indexed returns the archive with an index of its present runs.
+func (a archive) indexed() archive {
+	runs, changes := a.runs, a.changes
+	a.index = sync.OnceValue(func() []*archived {
+		all := make([]*archived, 0, changes)
+		for _, r := range runs {
+			for i := range r.changes {
+				all = append(all, &r.changes[i])
+			}
+		}
+		slices.SortFunc(all, func(a, b *archived) int { return cmp.Compare(a.revision, b.revision) })
+		return all
+	})
+	return a
+}
+
+// byRevision returns the archived changes from a revision on, in the order of their revisions.
+func (a *archive) byRevision(revision uint64) []*archived {
+	if len(a.runs) == 0 {
+		return nil
+	}
+	all := a.index()
+	return all[sort.Search(len(all), func(i int) bool { return all[i].revision >= revision }):]
+}
+
+// of returns the archived changes of one revision, and whether that revision has lost others.
+func (a *archive) of(revision uint64) (changes []*archived, isPartial bool) {
+	changes = a.byRevision(revision)
+	changes = changes[:len(changes)-len(a.byRevision(revision+1))]
+	return changes, len(changes) > 0 && len(changes) < int(changes[0].siblings)
 }
 
 // from returns the archive without what it has from before a revision. timed is the first moment from there on.
@@ -148,5 +198,5 @@ func (a archive) counted() archive {
 			a.quietBytes += uint64(f.weight)
 		}
 	}
-	return a
+	return a.indexed()
 }

@@ -51,7 +51,7 @@ func (a archive) with(changes []change, replaced, limit uint64, erased *Range) a
 		changes = changes[siblings:]
 	}
 	addStep()
-	return a
+	return a.indexed()
 }
 
 // runsOf returns a run for each folder of some changes, in the order of the folders.

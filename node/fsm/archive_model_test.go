@@ -213,7 +213,7 @@ func (g *archiveRig) checkReach(v *View, r Range, lost []Change) {
 }
 
 func (g *archiveRig) checkRange(v *View, r Range, revision uint64) {
-	changes, err := v.ChangesAfter(r, revision)
+	changes, err := v.ChangesAfter(r, revision, v.revision)
 	keys, keysErr := v.KeysIn(r, revision)
 	if revision < max(v.Reach(r), g.horizon) {
 		if !errors.Is(err, ErrCompacted) || !errors.Is(keysErr, ErrCompacted) {
@@ -225,7 +225,7 @@ func (g *archiveRig) checkRange(v *View, r Range, revision uint64) {
 	if err := cmp.Or(err, keysErr); err != nil {
 		g.t.Fatalf("%q at %d: %v", r, revision, err)
 	}
-	g.expect(fmt.Sprintf("%q after %d", r, revision), slices.Collect(changes), g.after(r, revision))
+	g.expect(fmt.Sprintf("%q after %d", r, revision), changes, g.after(r, revision))
 	then, _ := g.model.at(revision)
 	reverse := g.random.IntN(2) == 0
 	got := slices.Collect(func(yield func(*Item) bool) { keys.Scan(r, reverse, yield) })
@@ -254,6 +254,26 @@ func (g *archiveRig) checkRange(v *View, r Range, revision uint64) {
 	}
 }
 
+// kept returns the model's changes without some lost ones.
+func (g *archiveRig) kept(lost []Change) []Change {
+	isLost := make(map[*Item]bool)
+	for _, c := range lost {
+		isLost[c.Item] = true
+	}
+	return slices.DeleteFunc(slices.Clone(g.model.log), func(c Change) bool { return isLost[c.Item] })
+}
+
+// checkBackward reads a range between any two revisions, also across gaps.
+func (g *archiveRig) checkBackward(v *View, r Range, lost []Change) {
+	after, last := g.recent(300), g.recent(100)
+	want := slices.DeleteFunc(g.kept(lost), func(c Change) bool {
+		return !within(r, c.Item.Key) || c.Item.ModRevision <= after || c.Item.ModRevision > last
+	})
+	got := slices.Collect(v.ChangesBackward(r, after, last))
+	slices.Reverse(got)
+	g.expect(fmt.Sprintf("%q backward from %d to %d", r, last, after), got, want)
+}
+
 func (g *archiveRig) checkRevision(v *View, revision uint64, lost []Change) {
 	isOther := func(c Change) bool { return c.Item.ModRevision != revision }
 	got, err := v.ChangesOf(revision)
@@ -262,7 +282,9 @@ func (g *archiveRig) checkRevision(v *View, revision uint64, lost []Change) {
 	if len(want) > 0 && isLost != errors.Is(err, ErrCompacted) {
 		g.t.Fatalf("revision %d: %v, but a change is lost: %t", revision, err, isLost)
 	}
-	g.expect(fmt.Sprint("revision ", revision, " among others"), v.ChangesOfEach([]uint64{2, revision})[revision], got)
+	if isKept := len(slices.DeleteFunc(g.kept(lost), isOther)) > 0; v.IsPartlyLost(revision) != (isKept && isLost) {
+		g.t.Fatalf("revision %d has kept changes: %t, and lost changes: %t", revision, isKept, isLost)
+	}
 	if err != nil {
 		return
 	}
@@ -328,6 +350,7 @@ func (g *archiveRig) check(m *Machine) {
 		g.checkReach(v, r, lost)
 	}
 	g.checkRange(v, r, g.recent(100))
+	g.checkBackward(v, r, lost)
 	g.checkRevision(v, g.recent(100), lost)
 	g.checkHistory(v, g.key())
 	g.checkTime(v, r)

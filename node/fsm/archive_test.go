@@ -241,8 +241,8 @@ func TestManyLossesHideNone(t *testing.T) {
 		t.Errorf("the losses have %d bytes, and quiet/ reaches back to %d", size, v.Reach(prefixed("quiet/")))
 	}
 	for i := range folders {
-		changes, err := v.ChangesAfter(KeyRange(key(i)), 1)
-		if err == nil && len(slices.Collect(changes)) != 1 {
+		changes, err := v.ChangesAfter(KeyRange(key(i)), 1, v.revision)
+		if err == nil && len(changes) != 1 {
 			t.Errorf("the change of key %d is missing", i)
 		}
 	}
@@ -289,7 +289,7 @@ func BenchmarkArchive(b *testing.B) {
 	} {
 		for _, version := range []uint32{kvv1.Version5, kvv1.Version6, kvv1.Version7} {
 			b.Run(fmt.Sprint(shape.name, "/version=", version), func(b *testing.B) {
-				l, random, before := &loaded{Machine: atVersion(b, version), t: b}, rand.New(rand.NewPCG(1, 2)), heap()
+				l, random, before := &loaded{Machine: atVersion(b, version), t: b}, rand.New(rand.NewPCG(1, 2)), heapBytes()
 				var data []byte
 				value := make([]byte, shape.valueBytes)
 				txn, n := new(kvv1.TxnRequest), 0
@@ -323,7 +323,7 @@ func BenchmarkArchive(b *testing.B) {
 				slices.Sort(l.pauses)
 				b.ReportMetric(l.pauses[len(l.pauses)/2].Seconds()*1000, "cpu-ms-median-pause")
 				b.ReportMetric(slices.Max(l.pauses).Seconds()*1000, "cpu-ms-longest-pause")
-				b.ReportMetric(float64(heap()-before)/(1<<20), "MiB")
+				b.ReportMetric(float64(heapBytes()-before)/(1<<20), "MiB")
 				runtime.KeepAlive(l)
 			})
 		}

@@ -74,14 +74,14 @@ func BenchmarkLeaseMemory(b *testing.B) {
 	const leases = 100_000
 	for b.Loop() {
 		m := begun(b, filled(leases, 64, benchKey))
-		before := heap()
+		before := heapBytes()
 		var data []byte
 		for i := range leases {
 			data = appendPut(data, &kvv1.PutRequest{Key: benchKey(i), Value: make([]byte, 64), TtlMs: 1000}, nil)
 		}
 		m.Apply(entry(m.index+1, data))
 		do(b, m, encoded(b, compactCommand(m.Revision())))
-		b.ReportMetric(float64(int64(heap()-before))/leases, "B/lease")
+		b.ReportMetric(float64(int64(heapBytes()-before))/leases, "B/lease")
 		runtime.KeepAlive(m)
 	}
 }

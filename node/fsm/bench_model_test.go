@@ -132,12 +132,12 @@ func withHistory(b *testing.B, m *Machine, n int) *Machine {
 // million more changes are kept.
 func BenchmarkHistoryMemory(b *testing.B) {
 	for b.Loop() {
-		before := heap()
+		before := heapBytes()
 		m := filled(million, 64, benchKey)
-		keys := heap() - before
+		keys := heapBytes() - before
 		withHistory(b, m, million)
 		b.ReportMetric(float64(keys)/million, "B/key")
-		b.ReportMetric(float64(heap()-before-keys)/million, "B/change")
+		b.ReportMetric(float64(heapBytes()-before-keys)/million, "B/change")
 		runtime.KeepAlive(m)
 	}
 }

@@ -48,7 +48,7 @@ func reportCPU(b *testing.B, since time.Duration, n int) {
 	b.ReportMetric(float64((cpu(b)-since).Nanoseconds())/float64(n), "cpu-ns/op")
 }
 
-func heap() uint64 {
+func heapBytes() uint64 {
 	var s runtime.MemStats
 	runtime.GC()
 	runtime.GC()
@@ -122,9 +122,9 @@ func BenchmarkMemory(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			for b.Loop() {
-				before := heap()
+				before := heapBytes()
 				m := c.make()
-				b.ReportMetric(float64(heap()-before)/million, "B/key")
+				b.ReportMetric(float64(heapBytes()-before)/million, "B/key")
 				runtime.KeepAlive(m)
 			}
 		})

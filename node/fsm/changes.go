@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 )
@@ -73,6 +72,9 @@ func (v *View) readableIn(r Range, revision uint64) (uint64, error) {
 // that revision, unless the Horizon is later.
 func (v *View) Reach(r Range) uint64 { return max(v.OldestOf(r)-1, 1) }
 
+// IsGone reports whether no reader can read any key at a revision, because that revision is too old.
+func (v *View) IsGone(revision uint64) bool { return revision < max(v.archiveStart()-1, v.compacted) }
+
 // OldestOf returns the first revision from which all changes of a range are kept, and are after the reader's grant.
 func (v *View) OldestOf(r Range) uint64 {
 	if granted := v.horizon.granted(r); granted > 1 { // revision 1 is the empty store
@@ -81,27 +83,15 @@ func (v *View) OldestOf(r Range) uint64 {
 	return v.oldestOf(r)
 }
 
-// ChangesAfter yields the changes of a range after a revision, in the order of their revisions. They may be read until
-// the view is released. Errors: ErrCompacted, ErrFutureRevision.
-func (v *View) ChangesAfter(r Range, revision uint64) (iter.Seq[Change], error) {
-	if _, err := v.readableIn(r, revision); err != nil {
+// ChangesAfter returns the changes of a range after one revision, up to and including another, in the order of their
+// revisions. They may be read until the view is released. Errors: ErrCompacted, ErrFutureRevision.
+func (v *View) ChangesAfter(r Range, after, last uint64) ([]Change, error) {
+	if _, err := v.readableIn(r, after); err != nil {
 		return nil, err
 	}
-	return v.changesAfter(r, revision), nil
-}
-
-func (v *View) changesAfter(r Range, revision uint64) iter.Seq[Change] {
-	return func(yield func(Change) bool) {
-		byRevision := func(a, b Change) int { return cmp.Compare(a.Item.ModRevision, b.Item.ModRevision) }
-		if revision != 0 && revision+1 < v.oldest {
-			for _, c := range slices.SortedStableFunc(v.archive.changesFrom(r, revision+1), byRevision) {
-				if !yield(c) {
-					return
-				}
-			}
-		}
-		v.Changes(revision+1, func(c Change) bool { return !r.Contains(c.Item.Key) || yield(c) })
-	}
+	changes := slices.Collect(v.ChangesBackward(r, after, last))
+	slices.Reverse(changes)
+	return changes, nil
 }
 
 // ChangesOf returns all changes that a revision has made, also before the horizon. Errors: ErrCompacted,
@@ -125,50 +115,14 @@ func (v *View) ChangesOf(revision uint64) (changes []Change, err error) {
 // archivedChangesOf is ChangesOf for a revision before the history. The losses cannot tell whether its changes are
 // complete, because it is not known in which folders they were. So it counts them.
 func (v *View) archivedChangesOf(revision uint64) (changes []Change, err error) {
-	for _, r := range v.archive.runs {
-		for _, c := range r.from(revision) {
-			if c.revision != revision {
-				break
-			}
-			changes = append(changes, c.Change)
-			if len(changes) == int(c.siblings) {
-				return changes, nil
-			}
-		}
-	}
-	if revision < v.oldestOf(Range{}) {
+	kept, isPartial := v.archive.of(revision)
+	if isPartial || (len(kept) == 0 && revision < v.oldestOf(Range{})) {
 		return nil, v.refusal(v.horizonOf(0), Range{}) // no grant is the cause
 	}
-	return nil, nil // the first revision, or that of a jump
-}
-
-// ChangesOfEach is ChangesOf for many revisions, and visits the archive only once. A revision that has lost some of its
-// changes gets none.
-func (v *View) ChangesOfEach(revisions []uint64) map[uint64][]Change {
-	all, siblings := make(map[uint64][]Change), make(map[uint64]uint32) // siblings is for the archived revisions
-	for _, revision := range revisions {
-		if revision < v.oldest {
-			siblings[revision] = 0
-		} else {
-			all[revision], _ = v.ChangesOf(revision) // a future revision has no changes
-		}
+	for _, c := range kept { // none for the first revision, or that of a jump
+		changes = append(changes, c.Change)
 	}
-	if len(siblings) == 0 {
-		return all
-	}
-	for _, r := range v.archive.runs {
-		for _, c := range r.changes {
-			if _, isWanted := siblings[c.revision]; isWanted {
-				all[c.revision], siblings[c.revision] = append(all[c.revision], c.Change), c.siblings
-			}
-		}
-	}
-	for revision, n := range siblings {
-		if len(all[revision]) != int(n) {
-			delete(all, revision)
-		}
-	}
-	return all
+	return changes, nil
 }
 
 // KeysIn is Keys for one range, which may be read further back. Keys outside the range must not be read.
@@ -191,7 +145,7 @@ func (s *summary) keysIn(r Range, revision uint64, at func(revision uint64) keys
 	}
 	for c := range keys.undone {
 		if _, isKnown := keys.written[c.Item.Key]; !isKnown {
-			keys.written[c.Item.Key] = c.Prev
+			keys.set(c.Item.Key, c.Prev)
 		}
 	}
 	return keys

@@ -80,16 +80,13 @@ func (v *View) Differences(
 	if err != nil {
 		return nil, 0, err
 	}
-	changes, err := v.ChangesAfter(r, after)
+	changes, err := v.ChangesAfter(r, after, revision)
 	if err != nil {
 		return nil, 0, err
 	}
 	isSelected := func(it *Item) bool { return author == "" || it.Author() == author }
 	byKey := make(map[string][]Change)
-	for c := range changes {
-		if c.Item.ModRevision > revision {
-			break
-		}
+	for _, c := range changes {
 		if earlier := byKey[c.Item.Key]; earlier != nil || isSelected(c.Item) {
 			byKey[c.Item.Key] = append(earlier, c)
 		}
@@ -130,25 +127,26 @@ func (v *View) DifferencesOf(selected, revision uint64, by Undoer) ([]Difference
 			return nil, v.refusal(v.horizon, key)
 		}
 	}
-	found := make([]Difference, len(changes))
-	// A folder that still has a change also has all later ones. One pass finds them, since a pass for each key would
-	// visit its whole folder.
-	archived := make(map[string][]Change)
-	if selected < v.oldest {
-		for c := range v.archive.changesFrom(Range{}, selected+1) {
-			archived[c.Item.Key] = append(archived[c.Item.Key], c)
-		}
-	}
-	isSelected := func(it *Item) bool { return it.ModRevision == selected }
+	// recent has the later changes of each key in the history. If the version before those is not the selected one,
+	// the archive has later changes, too: a folder that still has a change also has all later ones.
+	recent, archived := make([][]Change, len(changes)), make(map[string][]Change)
 	for i, first := range changes {
-		var recent []Change
-		v.inHistory([]byte(first.Item.Key), func(c Change) bool {
-			recent = append(recent, c)
+		before, _ := v.inHistory([]byte(first.Item.Key), func(c Change) bool {
+			recent[i] = append(recent[i], c)
 			return c.Item.ModRevision > selected
 		})
-		slices.Reverse(recent)
+		slices.Reverse(recent[i])
+		if selected < v.oldest && modRevision(before) != selected {
+			archived[first.Item.Key] = nil
+		}
+	}
+	v.archive.fill(archived, selected+1)
+
+	found := make([]Difference, len(changes))
+	isSelected := func(it *Item) bool { return it.ModRevision == selected }
+	for i, first := range changes {
 		ofKey := []Change{first}
-		for _, c := range append(archived[first.Item.Key], recent...) {
+		for _, c := range append(archived[first.Item.Key], recent[i]...) {
 			if c.Item.ModRevision > selected && (revision == 0 || c.Item.ModRevision <= revision) {
 				ofKey = append(ofKey, c)
 			}
@@ -157,6 +155,25 @@ func (v *View) DifferencesOf(selected, revision uint64, by Undoer) ([]Difference
 	}
 	sortByKey(found)
 	return found, nil
+}
+
+// fill adds the archived changes from a revision on to each key of a map. It visits each of their folders once.
+func (a *archive) fill(byKey map[string][]Change, revision uint64) {
+	folders := make(map[string]bool)
+	for key := range byKey {
+		folder := folderOf(key)
+		if folders[folder] {
+			continue
+		}
+		folders[folder] = true
+		for _, r := range a.runsIn(KeyRange(folder)) {
+			for _, c := range r.from(revision) {
+				if earlier, isWanted := byKey[c.Item.Key]; isWanted {
+					byKey[c.Item.Key] = append(earlier, c.Change)
+				}
+			}
+		}
+	}
 }
 
 func sortByKey(all []Difference) {

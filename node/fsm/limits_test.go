@@ -225,7 +225,7 @@ func TestQuotaBoundsMemory(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before := heap()
+			before := heapBytes()
 			m := New(Options{})
 			do(t, m, encoded(t, setQuota(quota)))
 			err := error(nil)
@@ -235,7 +235,7 @@ func TestQuotaBoundsMemory(t *testing.T) {
 			if !errors.Is(err, ErrQuota) || m.Stats().LiveBytes > quota {
 				t.Errorf("the store ends with %d bytes and %v", m.Stats().LiveBytes, err)
 			}
-			if held := heap() - before; held > quota*5/4 || held < quota/5 {
+			if held := heapBytes() - before; held > quota*5/4 || held < quota/5 {
 				t.Errorf("a store of %d MiB takes %d MiB", quota>>20, held>>20)
 			}
 			runtime.KeepAlive(m)
@@ -246,7 +246,7 @@ func TestQuotaBoundsMemory(t *testing.T) {
 // Versions in the history count as keys do, so that its limit bounds the memory, too.
 func TestHistorySizeBoundsMemory(t *testing.T) {
 	m := New(Options{})
-	before := heap()
+	before := heapBytes()
 	for i := range 100_000 {
 		if i%2 == 0 {
 			do(t, m, put("k", ""))
@@ -254,8 +254,8 @@ func TestHistorySizeBoundsMemory(t *testing.T) {
 			do(t, m, del("k"))
 		}
 	}
-	if size := m.Stats().HistoryBytes; heap()-before > size*3/2 {
-		t.Errorf("a history of %d KiB takes %d KiB", size>>10, (heap()-before)>>10)
+	if size := m.Stats().HistoryBytes; heapBytes()-before > size*3/2 {
+		t.Errorf("a history of %d KiB takes %d KiB", size>>10, (heapBytes()-before)>>10)
 	}
 	runtime.KeepAlive(m)
 }

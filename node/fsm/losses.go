@@ -43,6 +43,9 @@ func (a *archive) lossesOf(r Range) iter.Seq[Loss] {
 func (v *View) LossesAfter(r Range, revision uint64) []Loss { return v.lossesAfter(r, revision) }
 
 func (s *summary) lossesAfter(r Range, revision uint64) []Loss {
+	if revision+1 >= s.oldest { // only the archive has losses
+		return nil
+	}
 	var losses []Loss
 	for loss := range s.archive.lossesOf(r) {
 		if loss.Revision > revision {
@@ -58,26 +61,11 @@ func (s *summary) lossesAfter(r Range, revision uint64) []Loss {
 // KeptAfter returns the revision up to which no change of any key is kept, or that of a later grant for a range.
 func (v *View) KeptAfter(r Range) uint64 { return max(v.archiveStart()-1, v.horizon.granted(r), 1) }
 
-// KeptChanges is ChangesAfter for a range that may have lost changes: it yields those that are kept. The revision must
-// not be before KeptAfter. Errors: ErrFutureRevision.
-func (v *View) KeptChanges(r Range, revision uint64) (iter.Seq[Change], error) {
-	if revision > v.revision {
-		return nil, ErrFutureRevision
+// IsPartlyLost reports whether the archive has some changes of a revision, but not all.
+func (v *View) IsPartlyLost(revision uint64) bool {
+	if revision >= v.oldest { // without the index of the archive
+		return false
 	}
-	return v.changesAfter(r, revision), nil
-}
-
-// PartlyLost returns a map that is true for each revision of which the archive has some changes, but not all.
-func (v *View) PartlyLost() map[uint64]bool {
-	kept, partial := make(map[uint64]uint32), make(map[uint64]bool)
-	for _, r := range v.archive.runs {
-		for _, c := range r.changes {
-			if c.siblings == 1 {
-				continue
-			}
-			kept[c.revision]++
-			partial[c.revision] = kept[c.revision] < c.siblings
-		}
-	}
-	return partial
+	_, isPartial := v.archive.of(revision)
+	return isPartial
 }

@@ -105,11 +105,11 @@ func TestSnapshotWhileSlotsChange(t *testing.T) {
 // The memory of deleted keys comes back, with that of the map, the slots and the history.
 func TestDeletedKeysAreFreed(t *testing.T) {
 	const keys = 100_000
-	before := heap()
+	before := heapBytes()
 	m := filled(keys, 1, ordered)
 	deleteAndCompact(t, m, 100)
 	m.purge(math.MaxInt)
-	if held := int64(heap()) - int64(before); held > 4*keys {
+	if held := int64(heapBytes()) - int64(before); held > 4*keys {
 		t.Errorf("each deleted key still takes %d bytes", held/keys)
 	}
 	runtime.KeepAlive(m)

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sort"
 	"time"
 
 	kvv1 "kv/proto/kv/v1"
@@ -52,7 +53,48 @@ func (s Span) IsClear() bool {
 	return s.Before.Revision != 0 && (s.isGap || s.Before.Revision+1 == s.After.Revision)
 }
 
-// SpanOf returns the moments around a time that is not after now. It visits the whole history and the archive.
+// SpanOf returns the moments around a time that is not after now. It visits the whole history and the archive only if
+// some writes are out of order.
+func (v *View) SpanOf(t, now int64) Span {
+	early, recent := v.archive.byRevision(v.archive.timed.Revision), from(v.changes, v.timed.Revision+1)
+	if v.areWritesInOrder(now) {
+		early = around(early, func(c *archived) bool { return c.Item.time > t })
+		recent = around(recent, func(c change) bool { return c.item.time > t })
+	}
+	return v.spanAmong(early, recent, t, now)
+}
+
+// around returns the first of some changes that is later than a time, and the change before it.
+func around[C any](changes []C, isLater func(C) bool) []C {
+	i := sort.Search(len(changes), func(i int) bool { return isLater(changes[i]) })
+	return changes[max(i-1, 0):min(i+1, len(changes))]
+}
+
+// areWritesInOrder reports whether no kept write has an earlier time than the write before it, or a later time than
+// now. It visits only the writes that no earlier call has found to be in order.
+func (v *View) areWritesInOrder(now int64) bool {
+	last := *cmp.Or(v.state.inOrderUpTo.Load(), new(Moment))
+	first, isInOrder := last.Revision+1, true
+	see := func(it *Item) {
+		isInOrder = isInOrder && it.time >= last.Time
+		last = Moment{it.ModRevision, it.time}
+	}
+	for _, c := range v.archive.byRevision(first) {
+		see(c.Item)
+	}
+	for _, c := range from(v.changes, first) {
+		see(c.item)
+	}
+	if !isInOrder || last.Time > now {
+		return false
+	}
+	if last.Revision >= first {
+		v.state.inOrderUpTo.Store(new(last))
+	}
+	return true
+}
+
+// spanAmong is SpanOf for some changes of the archive and of the history.
 //
 // If two writes are out of order, either clock may have been wrong, so neither write bounds the span. There are two
 // exceptions:
@@ -62,11 +104,11 @@ func (s Span) IsClear() bool {
 //     So only the times between those two are unclear.
 //   - If one of the writes is in the future or far off, the other is trusted. For example, revisions 7 to 9 were
 //     written at 10:00, in the year 2090, and at 10:20. Then 10:30 means revision 9, and 10:10 could mean 7 or 8.
-func (v *View) SpanOf(t, now int64) Span {
-	early := v.earlyMoments()
+func (v *View) spanAmong(archived []*archived, recent []change, t, now int64) Span {
+	early := v.earlyMoments(archived)
 	span := Span{After: Moment{v.revision + 1, now}}
 	latest := int64(math.MinInt64) // of the earlier writes
-	for m := range v.moments(early, false) {
+	for m := range v.moments(early, recent, false) {
 		if m.Time <= t && isTrusted(latest, m.Time, isBefore(m.Time, t, drift)) {
 			span.Before = m
 		}
@@ -75,7 +117,7 @@ func (v *View) SpanOf(t, now int64) Span {
 		}
 	}
 	earliest := now // of the later writes
-	for m := range v.moments(early, true) {
+	for m := range v.moments(early, recent, true) {
 		if m.Time > t && isTrusted(m.Time, earliest, isBefore(t, m.Time, drift)) {
 			span.After = m
 		}
@@ -95,14 +137,13 @@ func isTrusted(first, second int64, isDistant bool) bool {
 	return first <= second || (isDistant && !isBefore(second, first, drift))
 }
 
-// moments yields the early moments and those of the history, in their order or backward, if they have a time. A
-// revision that has changed several keys is repeated.
-func (v *View) moments(early []Moment, backward bool) iter.Seq[Moment] {
+// moments yields the early moments and those of some changes in the history, in their order or backward, if they have a
+// time. A revision that has changed several keys is repeated.
+func (v *View) moments(early []Moment, changes []change, backward bool) iter.Seq[Moment] {
 	return func(yield func(Moment) bool) {
 		if v.timed.Time == 0 {
 			return
 		}
-		changes := from(v.changes, v.timed.Revision+1)
 		n := len(early) + 1 + len(changes)
 		for i := range n {
 			if backward {
@@ -122,16 +163,16 @@ func (v *View) moments(early []Moment, backward bool) iter.Seq[Moment] {
 	}
 }
 
-// earlyMoments returns one moment for each revision that the archive or the ticks know before that of timed, in their
+// earlyMoments returns one moment for each revision of some archived changes or of a tick before that of timed, in their
 // order. A write gives a revision an earlier time than a tick does, so the write counts.
-func (s *summary) earlyMoments() []Moment {
+func (s *summary) earlyMoments(changes []*archived) []Moment {
 	first := s.archive.timed
 	if first.Time == 0 {
 		return nil
 	}
-	moments := append(make([]Moment, 0, 1+s.archive.changes+len(s.ticks)), first)
-	for c := range s.archive.changesFrom(Range{}, first.Revision) {
-		moments = append(moments, Moment{c.Item.ModRevision, c.Item.time})
+	moments := append(make([]Moment, 0, 1+len(changes)+len(s.ticks)), first)
+	for _, c := range changes {
+		moments = append(moments, Moment{c.revision, c.Item.time})
 	}
 	for _, t := range s.ticks.from(first.Revision) {
 		moments = append(moments, t.Moment)
@@ -150,10 +191,8 @@ func (s *summary) firstMoment(revision uint64) Moment {
 		return s.archive.timed
 	}
 	first := s.timed
-	for _, r := range s.archive.runs {
-		if later := r.from(revision); len(later) > 0 && later[0].revision < first.Revision {
-			first = Moment{later[0].revision, later[0].Item.time}
-		}
+	if later := s.archive.byRevision(revision); len(later) > 0 && later[0].revision < first.Revision {
+		first = Moment{later[0].revision, later[0].Item.time}
 	}
 	if later := s.ticks.from(revision); len(later) > 0 && later[0].Revision < first.Revision {
 		first = later[0].Moment

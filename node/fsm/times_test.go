@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -245,5 +246,47 @@ func TestBackupKeepsTimesAndAuthors(t *testing.T) {
 	m, err = FromBackup(held, part.GetHead(), func(yield func(*kvv1.BackupPart, error) bool) { yield(part, nil) })
 	if err != nil || stamps(restored(t, persisted(t, m))) != "[]" {
 		t.Errorf("at cluster version 4: %v", err)
+	}
+}
+
+// The search for a time looks at a few writes if it can. It must find what it would find among all writes.
+func TestShortSearchForATimeFindsTheSame(t *testing.T) {
+	t.Parallel()
+	var short, long int
+	for seed := range uint64(20) {
+		random, m, clock := rand.New(rand.NewPCG(seed, 1)), New(Options{}), 1000
+		at(t, m, clock, raiseTo(kvv1.ProtocolVersion))
+		for range 300 {
+			c := putCommand(fmt.Sprint(random.IntN(3), "/k"), "v")
+			switch x := random.IntN(100); {
+			case x == 0:
+				clock -= random.IntN(10)
+			case x < 10:
+				c = tickCommand(time.Minute)
+			case x < 20:
+				back := func(n uint64) uint64 { return m.Revision() - min(n, m.Revision()) }
+				c = archiveCommand(back(random.Uint64N(20)), 5000, back(60))
+			}
+			clock += random.IntN(3)
+			at(t, m, clock, c)
+
+			v := m.View()
+			now := minute(clock - random.IntN(2))
+			asked := now - random.Int64N(80)*int64(time.Minute)
+			early, recent := v.archive.byRevision(v.archive.timed.Revision), from(v.changes, v.timed.Revision+1)
+			got, want := v.SpanOf(asked, now), v.spanAmong(early, recent, asked, now)
+			if got.IsClear() != want.IsClear() || got.Before != want.Before {
+				t.Fatalf("seed %d, revision %d: %+v, want %+v", seed, v.revision, got, want)
+			}
+			if v.areWritesInOrder(now) {
+				short++
+			} else {
+				long++
+			}
+			v.Release()
+		}
+	}
+	if short < 1000 || long < 1000 {
+		t.Errorf("only %d searches were short, and %d were long", short, long)
 	}
 }

@@ -211,14 +211,14 @@ func balance(t *testing.T, m *Machine, key string, change int) string {
 // index in the middle, which must not keep old items in memory.
 func TestOverwrittenValuesAreFreed(t *testing.T) {
 	const n, size = 4096, 4096
-	before := heap()
+	before := heapBytes()
 	m := filled(n, size, ordered)
 	for i := range n {
 		do(t, m, put(string(ordered(i)), ""))
 	}
 	do(t, m, encoded(t, compactCommand(m.Revision())))
 	m.purge(math.MaxInt)
-	if held := int64(heap()) - int64(before); held > n*size/8 {
+	if held := int64(heapBytes()) - int64(before); held > n*size/8 {
 		t.Errorf("%d KiB are held after %d KiB were overwritten", held>>10, n*size>>10)
 	}
 	if m.Stats().Keys != n {
@@ -231,15 +231,15 @@ func TestCompactedValuesAreFreed(t *testing.T) {
 	const n, size = 128, 64 << 10
 	m := New(Options{})
 	do(t, m, encoded(t, setQuota(0)))
-	before := heap()
+	before := heapBytes()
 	for range n {
 		do(t, m, put("k", string(make([]byte, size))))
 	}
-	if held := int64(heap()) - int64(before); held < n*size/2 {
+	if held := int64(heapBytes()) - int64(before); held < n*size/2 {
 		t.Errorf("%d KiB are held by a history of %d KiB", held>>10, n*size>>10)
 	}
 	do(t, m, encoded(t, compactCommand(m.Revision())))
-	if held := int64(heap()) - int64(before); held > n*size/8 {
+	if held := int64(heapBytes()) - int64(before); held > n*size/8 {
 		t.Errorf("%d KiB are held after a compaction to %d KiB", held>>10, 2*size>>10)
 	}
 	if s := m.Stats(); s.HistoryChanges != 1 || s.HistoryBytes != size+1+Overhead {

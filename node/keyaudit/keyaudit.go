@@ -9,6 +9,8 @@
 package keyaudit
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -137,17 +139,19 @@ func (a *Auditor) read(prefix string, after uint64) backlog {
 	view := a.cfg.Machine.View()
 	defer view.Release()
 	keys := fsm.Range{From: prefix, To: kvv1.PrefixEnd(prefix)}
-	changes, err := view.KeptChanges(keys, max(after, view.KeptAfter(keys)))
-	if err != nil { // the member has restarted, and has not reached the position yet
+	if after > view.Revision() { // the member has restarted, and has not reached the position yet
 		return backlog{revision: after}
 	}
 	b := backlog{revision: view.Revision()}
 	if after+1 < view.Oldest() { // Reach visits all losses, so it is not called for each write
 		b.lostUpTo = view.Reach(keys)
 	}
-	for c := range changes {
+	for c := range view.ChangesBackward(keys, max(after, view.KeptAfter(keys)), view.Revision()) {
 		b.changes = append(b.changes, c.Item.Message(true))
 	}
+	slices.SortFunc(b.changes, func(x, y *kvv1.KeyValue) int {
+		return cmp.Or(cmp.Compare(x.GetModRevision(), y.GetModRevision()), bytes.Compare(x.GetKey(), y.GetKey()))
+	})
 	return b
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -265,4 +266,24 @@ func TestScansWaitForEachOther(t *testing.T) {
 	if a := answers(t, stream, 1)[101]; a.GetTxn() == nil {
 		t.Errorf("after another has ended: %v", a)
 	}
+}
+
+func TestListsDoNotWaitBehindQuestionsAboutThePast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate := new(server.Gate)
+		gate.Limits.MaxKeyBytes = 1 << 20 // so that few keys make a large estimate
+		kv := server.NewKV(*newMember().config(), gate)
+		for i := range 10 {
+			put(t.Context(), t, kv, fmt.Sprint(i), "")
+		}
+		for range 200 { // none of them ends
+			go server.BeginScan(kv, t.Context(), new(kvv1.ChangesRequest))
+		}
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := server.BeginScan(kv, ctx, new(kvv1.ListRequest)); err != nil {
+			t.Errorf("a list of 10 keys: %v", err)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"strings"
 
@@ -25,7 +26,7 @@ func (s *KV) Changes(req *kvv1.ChangesRequest, to grpc.ServerStreamingServer[kvv
 	if err != nil {
 		return err
 	}
-	release, err := connlimit.Reserve(to.Context(), cap(found.items)*pointerBytes)
+	release, err := connlimit.Reserve(to.Context(), (cap(found.items)+cap(found.revisions))*pointerBytes)
 	if err != nil {
 		return err
 	}
@@ -52,9 +53,10 @@ func (s *KV) Changes(req *kvv1.ChangesRequest, to grpc.ServerStreamingServer[kvv
 
 // foundChanges are the changes that a request has asked for, in the order in which they are sent.
 type foundChanges struct {
-	items  []*fsm.Item // the versions that the changes have made
-	scopes []*kvv1.Scope
-	more   bool // there are more revisions than the limit
+	items     []*fsm.Item // the versions that the changes have made
+	revisions []uint64    // of the items, each once
+	scopes    []*kvv1.Scope
+	more      bool // there are more revisions than the limit
 }
 
 // changes returns the requested changes, and the first page.
@@ -68,49 +70,38 @@ func (s *KV) changes(ctx context.Context, req *kvv1.ChangesRequest) (*foundChang
 	defer view.Release()
 	keys, after := keysOf(req.GetRange()), max(req.GetAfter(), 1) // revision 1 is the empty store
 	page := &kvv1.ChangesResponse{Header: s.viewHeader(view, 0)}
-	reach := view.Reach(keys)
-	if req.GetWithGaps() {
-		reach = view.KeptAfter(keys)
+	reach := view.KeptAfter(keys)
+	if !req.GetWithGaps() {
+		reach = view.Reach(keys)
 	}
 	if reach > after {
 		after, page.Compacted = reach, reach
 		page.BeginsAtGrant = reach == view.Horizon(keys) && view.IsBoundByGrant(keys)
 	}
-	changes, err := view.KeptChanges(keys, after)
-	if err != nil {
-		return nil, nil, StateError(s.Machine, err)
+	if after > view.Revision() {
+		return nil, nil, StateError(s.Machine, fsm.ErrFutureRevision)
 	}
-	var items []*fsm.Item
-	for c := range changes {
-		if req.GetRevision() != 0 && c.Item.ModRevision > req.GetRevision() {
-			break
-		}
-		if req.GetAuthor() == "" || c.Item.Author() == req.GetAuthor() {
-			items = append(items, c.Item)
-		}
+	found := newestRevisions(view.ChangesBackward(keys, after, cmp.Or(req.GetRevision(), view.Revision())), req)
+	if found.more { // earlier losses are beyond the limit
+		after = found.items[len(found.items)-1].ModRevision - 1
 	}
 	if losses := view.LossesAfter(keys, after); len(losses) > 0 { // there are none after the reach of the range
 		page.Losses = lossMessages(auth.CallerOf(ctx), keys, losses)
-		page.PartialRevisions = partialRevisions(view, items, losses[0].Revision)
+		page.PartialRevisions = partialRevisions(view, found.revisions, losses[0].Revision)
 	}
-	found := new(foundChanges)
-	found.items, found.more = newestRevisions(items, req.GetLimit())
 	if req.GetWithScopes() {
-		found.scopes = scopesOf(auth.CallerOf(ctx), view, keys, found.items)
+		found.scopes = scopesOf(auth.CallerOf(ctx), view, keys, found.revisions)
 	}
 	return found, page, nil
 }
 
-// scopesOf returns the scopes of the revisions that have made some versions in a range. It leaves out the empty ones.
-func scopesOf(caller *auth.Caller, view *fsm.View, keys fsm.Range, items []*fsm.Item) (scopes []*kvv1.Scope) {
-	var revisions []uint64
-	for _, it := range items {
-		revisions = append(revisions, it.ModRevision)
-	}
-	revisions = slices.Compact(revisions)
-	whole := view.ChangesOfEach(revisions)
+// scopesOf returns the scopes of some revisions that have changed a range. It leaves out the empty ones.
+func scopesOf(caller *auth.Caller, view *fsm.View, keys fsm.Range, revisions []uint64) (scopes []*kvv1.Scope) {
 	for _, revision := range revisions {
-		changes := whole[revision]
+		var changes []fsm.Change
+		if !view.IsPartlyLost(revision) {
+			changes, _ = view.ChangesOf(revision) // it fails only for a revision that has lost changes
+		}
 		scope := &kvv1.Scope{Revision: revision, Lost: len(changes) == 0, Denied: mayUndo(caller, changes) != nil}
 		for _, c := range changes {
 			key := c.Item.Key
@@ -129,20 +120,26 @@ func scopesOf(caller *auth.Caller, view *fsm.View, keys fsm.Range, items []*fsm.
 	return scopes
 }
 
-// newestRevisions takes versions in the order of their revisions. It returns those of the newest revisions, as many as
-// limit unless that is 0, in the order of the call Changes. more reports whether there are others.
-func newestRevisions(items []*fsm.Item, limit uint64) (_ []*fsm.Item, more bool) {
-	slices.Reverse(items)
-	for begin, revisions := 0, uint64(0); begin < len(items); revisions++ {
-		if limit != 0 && revisions == limit {
-			return items[:begin], true
-		}
-		end := begin + 1
-		for end < len(items) && items[end].ModRevision == items[begin].ModRevision {
-			end++
-		}
-		slices.SortFunc(items[begin:end], func(a, b *fsm.Item) int { return strings.Compare(a.Key, b.Key) })
-		begin = end
+// newestRevisions takes changes with the newest revision first, and returns those that a request selects.
+func newestRevisions(changes iter.Seq[fsm.Change], req *kvv1.ChangesRequest) *foundChanges {
+	found, begin := new(foundChanges), 0 // the items of the last revision begin there
+	sortLast := func() {
+		slices.SortFunc(found.items[begin:], func(a, b *fsm.Item) int { return strings.Compare(a.Key, b.Key) })
 	}
-	return items, false
+	for c := range changes {
+		if req.GetAuthor() != "" && c.Item.Author() != req.GetAuthor() {
+			continue
+		}
+		if n := len(found.revisions); n == 0 || found.revisions[n-1] != c.Item.ModRevision {
+			found.more = n > 0 && uint64(n) == req.GetLimit()
+			if found.more {
+				break
+			}
+			sortLast()
+			found.revisions, begin = append(found.revisions, c.Item.ModRevision), len(found.items)
+		}
+		found.items = append(found.items, c.Item)
+	}
+	sortLast()
+	return found
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -69,6 +70,10 @@ func (s *KV) differences(
 		found, err = view.DifferencesOf(req.GetAfter()+1, req.GetRevision(), by)
 	} else {
 		found, unchanged, err = view.Differences(keys, req.GetAfter(), req.GetRevision(), req.GetAuthor(), by)
+	}
+	if req.GetNextOnly() && view.IsGone(req.GetAfter()) && errors.Is(err, fsm.ErrCompacted) {
+		refusal := kverr.From(s.readError(ctx, err)).WithAdvice("Only a backup can have those values.")
+		return nil, nil, refusal.Withf("the values from before revision %d were compacted", req.GetAfter()+1)
 	}
 	if err != nil {
 		return nil, nil, s.readError(ctx, err)

@@ -47,6 +47,9 @@ func Exchange(cfg *KVConfig, m *kvv1.StreamRequest) ([]*kvv1.Answer, error) {
 	return e.answers, err
 }
 
+// BeginScan waits until a request may be executed.
+var BeginScan = (*KV).beginScan
+
 // Idle reports whether no request is counted, by the admission control or as a scan.
 func Idle(s *Server, kv *KV) bool {
 	if !kv.scans.TryAcquire(bounds.Scans) {

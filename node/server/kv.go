@@ -45,15 +45,17 @@ type KVConfig struct {
 type KV struct {
 	kvv1.UnimplementedKVServer
 	KVConfig
-	gate  *Gate
-	scans *semaphore.Weighted // see beginScan
+	gate             *Gate
+	scans, pastScans *semaphore.Weighted // see beginScan
 }
 
 var _ kvv1.KVServer = (*KV)(nil)
 
 // NewKV returns the service KV. The calls on its streams pass g one by one.
 func NewKV(cfg KVConfig, g *Gate) *KV {
-	return &KV{KVConfig: cfg, gate: g, scans: semaphore.NewWeighted(bounds.Scans)}
+	return &KV{
+		KVConfig: cfg, gate: g, scans: semaphore.NewWeighted(bounds.Scans), pastScans: semaphore.NewWeighted(pastScans),
+	}
 }
 
 // Put implements kvv1.KVServer.

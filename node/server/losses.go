@@ -57,14 +57,13 @@ func lossMessages(caller *auth.Caller, keys fsm.Range, losses []fsm.Loss) []*kvv
 	return messages
 }
 
-// partialRevisions takes versions of a range in the order of their revisions, and returns the revisions that may have
-// lost other changes of that range. lastLost is the revision of the last change that the range has lost.
-func partialRevisions(view *fsm.View, items []*fsm.Item, lastLost uint64) (revisions []uint64) {
-	isPartial := view.PartlyLost()
-	for _, it := range items {
-		if it.ModRevision <= lastLost && isPartial[it.ModRevision] {
-			revisions = append(revisions, it.ModRevision)
+// partialRevisions takes revisions of a range, the newest first. It returns those that may have lost other changes of
+// that range, in ascending order. lastLost is the revision of the last change that the range has lost.
+func partialRevisions(view *fsm.View, revisions []uint64, lastLost uint64) (partial []uint64) {
+	for _, revision := range slices.Backward(revisions) {
+		if revision <= lastLost && view.IsPartlyLost(revision) {
+			partial = append(partial, revision)
 		}
 	}
-	return slices.Compact(revisions)
+	return partial
 }

@@ -16,9 +16,32 @@ import (
 // maxResultBytes is what the state machine lets a transaction or a deletion return.
 const maxResultBytes = 4 << 20
 
+// pastScans is how many questions about the past may run or wait beside the lists. They are estimated at the whole
+// history, so they take turns among themselves first, and leave room for the largest list.
+const pastScans = bounds.Scans/bounds.Scan - 1
+
 // beginScan waits until the member has room to execute a request.
 func (s *KV) beginScan(ctx context.Context, req proto.Message) (end func(), err error) {
-	keys := s.keysVisited(req)
+	changes := s.changesVisited(req)
+	if changes == 0 {
+		return s.awaitRoom(ctx, s.keysVisited(req))
+	}
+	if err := s.pastScans.Acquire(ctx, 1); err != nil {
+		return nil, notStarted(kverr.From(err))
+	}
+	release, err := s.awaitRoom(ctx, changes)
+	if err != nil {
+		s.pastScans.Release(1)
+		return nil, err
+	}
+	return func() {
+		release()
+		s.pastScans.Release(1)
+	}, nil
+}
+
+// awaitRoom waits until a result with a number of keys fits beside the others.
+func (s *KV) awaitRoom(ctx context.Context, keys int64) (release func(), err error) {
 	if keys <= 1 {
 		return func() {}, nil
 	}
@@ -30,19 +53,25 @@ func (s *KV) beginScan(ctx context.Context, req proto.Message) (end func(), err 
 	return func() { s.scans.Release(bytes) }, nil
 }
 
-// keysVisited estimates from the current state how many keys or versions the ranges of a request have.
-func (s *KV) keysVisited(req proto.Message) (keys int64) {
-	stats := s.Machine.Stats()
+// changesVisited returns how many changes a question about the past may visit, and 0 for any other request.
+func (s *KV) changesVisited(req proto.Message) int64 {
 	switch req := req.(type) {
 	case *kvv1.HistoryRequest:
+		stats := s.Machine.Stats()
 		return atMost(req.GetLimit(), stats.HistoryChanges) + int64(stats.ArchiveChanges)
 	case *kvv1.RevisionAtRequest, *kvv1.DifferencesRequest, *kvv1.ChangesRequest, *kvv1.EraseRequest:
+		stats := s.Machine.Stats()
 		return int64(stats.HistoryChanges + stats.ArchiveChanges)
 	}
+	return 0
+}
+
+// keysVisited estimates from the current state how many keys or versions the ranges of a request have.
+func (s *KV) keysVisited(req proto.Message) (keys int64) {
 	if !hasRange(req) {
 		return 0
 	}
-	view := s.Machine.View()
+	stats, view := s.Machine.Stats(), s.Machine.View()
 	defer view.Release()
 	current, _ := view.Keys(0) // cannot fail
 	eachRange(req, func(r *kvv1.ListRequest) bool {

@@ -40,6 +40,7 @@ func TestShellShowsNoValueBeforeACompaction(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		removeSecrets(t, s)
 		must(t, s.shell, "compact 6 -y")
+		expectOutput(t, s.shell, "undo 6 -y", print.ExitFailed, "Only a backup", "!revert")
 		expectNoSecret(t, s, s.shell, "!admin")
 	})
 }

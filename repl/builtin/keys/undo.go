@@ -95,7 +95,7 @@ func explainUndo(env *command.Env, revision uint64, err error) error {
 	case errors.Is(err, backup.ErrNothingToUndo):
 		refusal := command.Misuse("revision %d has only ended leases, changed locks or erased old values", revision)
 		return kverr.Advise(refusal, "The keys of leases and locks come back when their programs write them again.")
-	case errors.Is(err, client.ErrCompacted) && kverr.AdviceOf(err) == "": // the member advises on a later grant
+	case errors.Is(err, client.ErrCompacted) && kverr.AdviceOf(err) == "": // the member advises if no revert can help
 		err = kverr.From(err).Withf("the history no longer has all changes of revision %d", revision)
 		return kverr.Advise(err, fmt.Sprintf("`%srevert PREFIX %d -prefix -dry-run` shows whether a folder can still "+
 			"be put back.", env.LineStart, revision-1))

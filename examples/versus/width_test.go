@@ -29,8 +29,9 @@ var callsWithoutRow = map[string]string{
 		"String, Timeout",
 	"it sends the request of another row": "Grant, GrantMigrated, IsEtcd, Leases, MembersAt, RevisionAt",
 	"a command with a row does little but call it": "AddUser, BackupState, CheckLinks, CheckPeers, Compact, " +
-		"CreateToken, DemoteMember, Differences, DifferencesOf, Events, LeaseInfo, PromoteMember, RangeHistory, " +
-		"RecordBackup, RemoveUser, RevisionAgo, SetGrants, Settings, Snapshot, Trace, TransferLeadership, Users",
+		"CreateToken, DemoteMember, Differences, DifferencesOf, Erase, EraseRange, Events, LeaseInfo, " +
+		"PromoteMember, RangeHistory, RecordBackup, RemoveUser, RevisionAgo, SetGrants, Settings, Snapshot, Trace, " +
+		"TransferLeadership, Users",
 	"it waits for a change":                                    "Changed",
 	"it needs a new cluster":                                   "AdvanceRevision",
 	"it moves all data, as the groups restart and catch-up do": "AddLearner, AddMember, RemoveMember",

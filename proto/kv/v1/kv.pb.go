@@ -406,7 +406,7 @@ type ChangesResponse struct {
 	More bool `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
 	// The next two fields are set on the first page, and only for with_gaps.
 	//
-	// The folders that have lost changes which the request would have covered, the latest loss first.
+	// The folders that have lost changes which the request would have covered within its limit, the latest loss first.
 	Losses []*Loss `protobuf:"bytes,5,rep,name=losses,proto3" json:"losses,omitempty"`
 	// The revisions of the answer that have lost some changes, which may have been in the range. In ascending order.
 	PartialRevisions []uint64 `protobuf:"varint,6,rep,packed,name=partial_revisions,json=partialRevisions,proto3" json:"partial_revisions,omitempty"`

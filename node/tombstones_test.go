@@ -12,7 +12,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// The steps of docs/use/keys.md remove the name of a deleted key, which an automatic compaction leaves in each
+// The steps of docs/use/undo.md remove the name of a deleted key, which an automatic compaction leaves in each
 // snapshot.
 func TestNameOfDeletedKeyIsRemoved(t *testing.T) {
 	t.Parallel()

@@ -20,7 +20,7 @@ import (
 
 // The manual's check runs this recipe only on a new store, whose history is not old enough to be compacted.
 func TestRecipeRemovesNamesFromIdleStore(t *testing.T) {
-	page, err := os.ReadFile("../docs/use/keys.md")
+	page, err := os.ReadFile("../docs/use/undo.md")
 	if err != nil {
 		t.Fatal(err)
 	}

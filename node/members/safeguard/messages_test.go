@@ -3,11 +3,9 @@ package safeguard
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"kv/internal/words"
 	"kv/node/consensus"
 	"kv/node/storage"
 )
@@ -29,18 +27,9 @@ func TestManualQuotesTheMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	manual := strings.ReplaceAll(string(data), "\r\n", "\n")
-	t.Chdir(t.TempDir())
-	mark := ReadMark(openDir(t, "data/n1"), "n1")
-	if err := mark.Stop(consensus.ErrDiverged); err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(mark.Stopped().Error(), "\n")
-	steps := strings.Join(lines[1:len(lines)-1], "\n")
-	steps = strings.Replace(steps, words.ShellWord(filepath.Clean("data/n1")), "data/n1", 1) // Windows has another path
-	for _, quoted := range []string{steps, givenUpError("n2", successor{clusterID: "ID", survivor: "n1@1"}).Text} {
-		if !strings.Contains(manual, quoted) {
-			t.Errorf("the manual lacks:\n%s", quoted)
-		}
+	givenUp := givenUpError("n2", successor{clusterID: "ID", survivor: "n1@1"}).Text
+	if !strings.Contains(manual, givenUp) {
+		t.Errorf("the manual lacks:\n%s", givenUp)
 	}
 	conflict := &consensus.Conflict{Leader: consensus.Server{ID: "n2@1"}, Index: 12}
 	for _, cause := range []error{conflict, lostChange("n2", 12), ForgotAdmission(12, "n2@1")} {

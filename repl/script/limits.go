@@ -5,7 +5,7 @@ import (
 	"kv/repl/syntax"
 )
 
-// The limits of scripts, beside those of package syntax. docs/operate/sizing.md states them.
+// The limits of scripts, beside those of package syntax. repl/DESIGN.md states them.
 const (
 	maxDepth      = 20       // commands that run inside of each other, as with set, expect, every and source
 	maxText       = 16 << 20 // bytes of a transaction, and of the variables in one command; the largest value

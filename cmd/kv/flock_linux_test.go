@@ -18,7 +18,7 @@ import (
 	"kv/repl/shelltest/ptytest"
 )
 
-// This file runs the same jobs under flock(1) and under `kv lock`. docs/use/programs.md explains each difference.
+// This file runs the same jobs under flock(1) and under `kv lock`. repl/job/DESIGN.md explains each difference.
 
 // jobCase is a job, what is done to it, and the lines that the log must have in the end, in any order. The calling
 // script logs "code N" when the lock command returns, and "left" if the process in the file child still runs then.

@@ -20,21 +20,22 @@ var erase = &command.Command{
 	More: "Present values stay, so replace or delete a leaked secret first. A revision that wrote an erased key can\n" +
 		"no longer be undone. Only an admin may erase, and a script needs -y. A script gets the number of erased\n" +
 		"values. Each member then removes the values from its files, and `health` says when all have done so.\n" +
-		"Backups, copies under other keys and the names of keys remain.",
+		"Backups, copies under other keys, the names of keys, and lines that you have typed in a shell remain.",
 	Example:      "erase db/password",
 	MoreExamples: []string{"erase secrets/ -prefix -y", "erase tmp -prefix -as-is -force"},
 	NotOnEtcd:    "`compact` discards the past of all keys, and `etcdctl defrag` rewrites the database",
 	New: func(f *flag.FlagSet) command.Run {
 		var e erasing
 		f.BoolVar(&e.prefix, "prefix", false, "erase the old values of all keys that begin with KEY")
-		f.BoolVar(&e.force, "force", false, "erase even if other keys then lose changes")
+		f.BoolVar(&e.force, "force", false, "erase even if other keys then lose changes, or KEY is unknown")
 		f.BoolVar(&e.yes, "y", false, "do not ask")
 		defineAsIs(f, &e.asIs)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			e.key = args[0]
 			answer, err := e.run(ctx, env)
 			if errors.Is(err, client.ErrWouldLose) {
-				err = kverr.Advise(err, "To erase anyway, write `"+e.line(env, e.key, "-force")+"`.")
+				err = kverr.Advise(err, "Those keys would keep their present values, but lose that much of their past. "+
+					"To erase anyway, write `"+e.line(env, e.key, "-force")+"`.")
 			}
 			return answer, err
 		}
@@ -50,6 +51,11 @@ type erasing struct {
 func (e erasing) run(ctx context.Context, env *command.Env) (any, error) {
 	if err := e.checkSlips(ctx, env); err != nil {
 		return nil, err
+	}
+	if !e.force && e.isUnknown(ctx, env) { // a typo must not look like success
+		const text = "nothing is known of %s, neither now nor in the history. Check the spelling. " +
+			"If the values were deleted long ago, `%s` removes them from the members' files"
+		return nil, command.NotFound(text, e.subject(), e.line(env, e.key, "-force"))
 	}
 	if !e.yes {
 		question, err := e.question(ctx, env)
@@ -114,6 +120,30 @@ func (e erasing) checkKey(ctx context.Context, env *command.Env) error {
 	}
 	refusal := command.Misuse("%s is no key, but a folder", syntax.Quote(e.key))
 	return kverr.Advise(refusal, "For its keys, write `"+e.line(env, folder.key, "-prefix")+"`.")
+}
+
+// isUnknown reports whether the keys do not exist, have no change in the history, and were not erased before. After an
+// error it reports false, so that the erasure itself says what is wrong.
+func (e erasing) isUnknown(ctx context.Context, env *command.Env) bool {
+	keys := client.Range{From: e.key, To: e.key + "\x00"}
+	if e.prefix {
+		keys = client.Prefix(e.key)
+	}
+	present, err := env.Client.List(ctx, "", client.Within(keys), client.Limit(1), client.KeysOnly())
+	if err != nil {
+		return false
+	}
+	for range present.All() {
+		return false
+	}
+	past, err := env.Client.RangeHistory(ctx, keys, client.WithGaps(), client.Limit(1), client.KeysOnly())
+	if err != nil {
+		return false
+	}
+	for range past.All() {
+		return false
+	}
+	return !slices.ContainsFunc(past.Losses, func(loss client.Loss) bool { return loss.IsErased })
 }
 
 func (e erasing) question(ctx context.Context, env *command.Env) (string, error) {

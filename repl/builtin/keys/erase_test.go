@@ -20,7 +20,7 @@ func TestEraseAsks(t *testing.T) {
 		"erase db/pw": "Erase the 3 old values of db/pw for good? The present value stays.",
 		"erase db/ -prefix": "Erase the 4 old values of the keys that begin with db/ for good? " +
 			"The present values stay.",
-		"erase db/wp": "The history has no old value of db/wp. Erase any that remain in the members' files? " +
+		"erase db/wp -force": "The history has no old value of db/wp. Erase any that remain in the members' files? " +
 			"The present value stays.",
 	} {
 		asked := ""
@@ -30,6 +30,15 @@ func TestEraseAsks(t *testing.T) {
 		}
 	}
 	must(t, s, "expect get db/pw -rev 2 == 1")
+}
+
+func TestEraseRefusesATypo(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, table, 1)
+	must(t, s, "put db/pw 1; put db/new 1; delete db/pw")
+	expectOutput(t, s, "erase db/wp -y", print.ExitNotFound, "Check the spelling", "`erase db/wp -force -y`")
+	expectOutput(t, s, "erase bd/ -prefix -y", print.ExitNotFound, "the keys that begin with bd/")
+	must(t, s, "erase db/wp -force -y; erase db/new -y; erase db/pw -y; erase db/pw -y")
 }
 
 func TestEraseCostsOtherKeysNothingUnlessForced(t *testing.T) {

@@ -29,7 +29,6 @@ func countKeys(ctx context.Context, env *command.Env, keys client.Range, r read)
 		return nil, err
 	}
 	l.Close()
-	noteAge(ctx, env, l.Header, l.Freshness)
 	return l, nil
 }
 
@@ -59,23 +58,16 @@ type counted struct {
 	Error   *string `json:"error"`
 }
 
-// withoutNotes drops the notes of a command.
-type withoutNotes struct{ command.Output }
-
-func (withoutNotes) Note(string, ...any) {}
-
 // countEach counts the keys of a range in each member's own state.
 func countEach(ctx context.Context, env *command.Env, keys client.Range, r read) (any, error) {
 	members, err := env.Client.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
-	quiet := *env
-	quiet.Output = withoutNotes{env.Output}
 	var all []counted
 	env.Client.Resolve(ctx)
 	for _, a := range command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*client.Listing, error) {
-		return countKeys(ctx, &quiet, keys, read{revision: r.revision, stale: true, at: member})
+		return countKeys(ctx, env, keys, read{revision: r.revision, stale: true, at: member})
 	}) {
 		if a.Err != nil {
 			all = append(all, counted{Member: a.Member, Error: new(print.Describe(a.Err).Error)})

@@ -54,6 +54,7 @@ var list = &command.Command{
 				if err != nil {
 					return nil, explainDenied(ctx, env, err)
 				}
+				noteAge(ctx, env, found.Header, found.Freshness)
 				return keyCount{found.Count, found.Revision}, nil
 			}
 			l := &listing{read: r, rest: keys, reverse: *reverse, order: order, keysOnly: *keysOnly}

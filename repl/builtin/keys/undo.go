@@ -97,8 +97,9 @@ func explainUndo(env *command.Env, revision uint64, err error) error {
 		return kverr.Advise(refusal, "The keys of leases and locks come back when their programs write them again.")
 	case errors.Is(err, client.ErrCompacted) && kverr.AdviceOf(err) == "": // the member advises if no revert can help
 		err = kverr.From(err).Withf("the history no longer has all changes of revision %d", revision)
-		return kverr.Advise(err, fmt.Sprintf("`%srevert PREFIX %d -prefix -dry-run` shows whether a folder can still "+
-			"be put back.", env.LineStart, revision-1))
+		const advice = "`%[1]shistory PREFIX -prefix` lists what is kept, and names what is lost or erased. " +
+			"A key that has lost nothing comes back with `%[1]srevert KEY %[2]d`, and so does a folder with -prefix."
+		return kverr.Advise(err, fmt.Sprintf(advice, env.LineStart, revision-1))
 	case errors.Is(err, client.ErrUpgrading):
 		return kverr.Advise(err, fmt.Sprintf("Until then, `%srevert PREFIX %d -prefix` puts a folder back.",
 			env.LineStart, revision-1))

@@ -66,6 +66,7 @@ var watch = &command.Command{
 			if err != nil {
 				return nil, err
 			}
+			noteAge(ctx, env, now.Header, now.Freshness)
 			first, err := from.readBy(read{at: *at, stale: chosen.stale}).announce(ctx, env, keys)
 			if err != nil {
 				return nil, err

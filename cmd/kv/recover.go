@@ -26,9 +26,10 @@ func (s streams) recover() *command.Command {
 	return &command.Command{
 		Name: "recover", Help: "Create a new cluster from the last member.",
 		More: "For a cluster that has lost the majority of its voters for good. Stop the node first. The new cluster\n" +
-			"has this member only, with every entry of its log. Start it with `kv node` and the same directory. Then\n" +
-			"start the others with new data directories, and with -join or their -peers. If several members are\n" +
-			"left, recover the one with the newest last entry: -dry-run shows it.\n" +
+			"has this member only, with every entry of its log. Start it with `kv node`, the same directory, and any\n" +
+			"-peers, -secret and -audit-keys that it had. Then start the others with new data directories, and with\n" +
+			"-join or their -peers. Do not run `kv init`. If several members are left, recover the one with the newest\n" +
+			"last entry: -dry-run shows it.\n" +
 			"If the directory has lost a part, such as its log, the new cluster gets what is left.\n\n" +
 			"The history is dropped. To go back to an earlier time, save its keys before you stop the node, with\n" +
 			"`kv backup past.kv -stale -rev TIME`. Restore that file after the recovery.",
@@ -38,7 +39,7 @@ func (s streams) recover() *command.Command {
 			dir := f.String("data-dir", os.Getenv("DATA_DIR"), "the `DIRECTORY` of the member; $DATA_DIR (default "+node.DefaultDataDir+")")
 			dryRun := f.Bool("dry-run", false, "only show what would be recovered")
 			yes := f.Bool("y", false, "do not ask")
-			return func(ctx context.Context, _ *command.Env, _ []string) (any, error) {
+			return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 				if *dir == "" {
 					*dir = node.DefaultDataDir
 				}
@@ -73,7 +74,11 @@ func (s streams) recover() *command.Command {
 				if err := r.Run(); err != nil {
 					return nil, fmt.Errorf("%w; run the command again", err)
 				}
-				return recovered{r.Name, r.ClusterName, r.ClusterID, r.Keys, r.Revision, *dir, r.Learner}, nil
+				done := recovered{r.Name, r.ClusterName, r.ClusterID, r.Keys, r.Revision, *dir, r.Learner}
+				if !env.Screen { // as over ssh: the answer then has only fields, but somebody must take the next steps
+					fmt.Fprintln(s.remarks(), done.Text())
+				}
+				return done, nil
 			}
 		},
 	}

@@ -83,7 +83,7 @@ func TestRecoverWhatIsLeft(t *testing.T) {
 		"are lost, even if they were confirmed", "cannot know members", "Users and rights", "Nothing was changed.")
 	expectRefusal()
 
-	call(t, "y\n", "recover", "-data-dir", n1.dir).expect(t, 0)
+	call(t, "y\n", "recover", "-data-dir", n1.dir).expect(t, 0, "add those flags again", "Do not run `kv init`")
 	n1.start(t, nil)
 	n1.waitWritten(t, "is a member of cluster")
 	admin.kv(t, "get a", patiently).expect(t, 0, "1\n")

@@ -9,7 +9,10 @@ func (a *Advisor) SavePast() string {
 	if !d.isMember() {
 		return ""
 	}
-	line := "kv backup past.kv -stale -rev TIME -addr " + words.ShellWord(d.address())
+	address := words.ShellWord(d.address())
+	line := "kv backup past.kv -stale -rev TIME -addr " + address + "\n" +
+		"TIME may also be the last good revision. To find that revision:\n" +
+		"  kv history '' -prefix -stale -o table -addr " + address
 	if d.runs {
 		return "A recovery drops the history. To go back to an earlier time, save its keys before you stop " +
 			d.id.Name + ":\n  " + line

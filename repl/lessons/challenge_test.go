@@ -243,7 +243,8 @@ func TestOwnChallenge(t *testing.T) {
 	})
 }
 
-// A cluster that keeps its data may have an old write of pet in its logs. Only a new write breaks the rule.
+// A cluster that keeps its data may have an old write of pet in its logs. Only a new write breaks the rule, whatever
+// follows it.
 func TestOldWriteBreaksNoRule(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -253,5 +254,20 @@ func TestOldWriteBreaksNoRule(t *testing.T) {
 		s.takes()
 		s.types("learn vanish; put a 1; put pet cat; put b 1")
 		s.awaits("The write was committed")
+
+		t.Log("the write of the last attempt is an old one, too")
+		s.types("learn again")
+		time.Sleep(5 * time.Second)
+		if remark := s.progress().Remark; strings.Contains(remark, "committed") {
+			t.Fatalf("after `learn again`, the page shows %q", remark)
+		}
+
+		t.Log("the write is committed only together with a later write of city")
+		s.types(`hold -pace step; expect put pet cat -at n1 fails; expect put city Oslo -at n1 fails
+			release; expect get city -all == Oslo within 30s`)
+		time.Sleep(5 * time.Second)
+		if remark := s.progress().Remark; !strings.HasPrefix(remark, "The write was committed") {
+			t.Errorf("the page shows %q", remark)
+		}
 	})
 }

@@ -57,14 +57,15 @@ func (r *run) holds(ctx context.Context, cond lessonfile.Condition, look judge.L
 }
 
 // ask fails unless a condition holds at a node. It returns the text of the pattern's group `found`, if there is one.
-// Only the conditions of a challenge have $node, $elapsed and $found.
+// Only the conditions of a challenge have $node, $elapsed, $first_index and $found.
 func (r *run) ask(ctx context.Context, cond lessonfile.Condition, node string, look judge.Look) (string, error) {
 	if r.lesson.Challenge == nil {
 		_, err := r.env.Ask(ctx, cond.Once)
 		return "", err
 	}
 	elapsed := fmt.Sprintf("%dms", time.Since(look.Since).Milliseconds()+1)
-	values := strings.NewReplacer("$node", node, "$elapsed", elapsed, "$found", patternOf(look.Found))
+	values := strings.NewReplacer("$node", node, "$elapsed", elapsed,
+		"$first_index", fmt.Sprint(r.firstIndex.Load()), "$found", patternOf(look.Found))
 	pattern, err := regexp.Compile("(?m)" + values.Replace(cond.Want.Text))
 	if cond.Operator != "matches" || err != nil || pattern.SubexpIndex("found") < 0 {
 		_, err := r.env.Ask(ctx, values.Replace(cond.Text))
@@ -81,6 +82,15 @@ func (r *run) ask(ctx context.Context, cond lessonfile.Condition, node string, l
 		return "", errNoMatch
 	}
 	return match[pattern.SubexpIndex("found")], err
+}
+
+// noteEndOfLogs sets $first_index, with which a condition can leave out the entries from before the challenge.
+func (r *run) noteEndOfLogs() {
+	var last uint64
+	for _, name := range r.env.Playground.Names() {
+		last = max(last, r.env.Playground.LastIndex(name))
+	}
+	r.firstIndex.Store(last + 1)
 }
 
 // patternOf returns a pattern for a text that a goal has found, or for any text if none has been found. The text may

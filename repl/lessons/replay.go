@@ -42,6 +42,7 @@ func (r *run) replay(learner *call, e judge.Replay) judge.Replayed {
 	}
 	defer waiting.For(learner.ctx, "until the lesson has reached that step")()
 	l, err := playUpTo(learner.ctx, learner.env, r.lesson, e.At, e.Fresh)
+	r.noteEndOfLogs()
 	return judge.Replayed{Lesson: l, Err: err}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // run is a lesson that is being taken. Its loop is the only goroutine that changes the state. All others send it
-// events, and read what it has published. Apart from the last two fields, nothing in a run changes after its start.
+// events, and read what it has published. Apart from the last three fields, nothing in a run changes after its start.
 type run struct {
 	env    *command.Env // of the command that began the lesson
 	lesson *lesson      // without the values of its variables
@@ -26,6 +26,8 @@ type run struct {
 
 	state atomic.Pointer[judge.State]
 	left  atomic.Pointer[[]string] // the nodes that were there when the lesson was finished
+	// firstIndex is $first_index: the index after the longest log, when the lesson was last prepared.
+	firstIndex atomic.Uint64
 }
 
 // call is a command that has sent an event, and waits for its release.
@@ -40,6 +42,7 @@ type call struct {
 func (r *run) start(ctx context.Context, state judge.State) {
 	r.ctx, r.cancel = context.WithCancel(fresh.AsLesson(context.WithoutCancel(ctx), r.env))
 	r.calls, r.ended = make(chan *call), make(chan struct{})
+	r.noteEndOfLogs()
 	r.publish(state)
 	r.print(r.bound().opening() + r.bound().announcement(state.Current()))
 	l := &loop{run: r, results: make(chan judge.Event)}

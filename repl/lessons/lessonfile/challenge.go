@@ -83,12 +83,12 @@ func (c *Challenge) complete(steps []Step) error {
 	return nil
 }
 
-// conditions returns the goals and rules of a challenge, with examples in the place of $node and $elapsed.
+// conditions returns the goals and rules of a challenge, with examples in the place of their variables.
 func (l *Lesson) conditions() (all []Instruction) {
 	if l.Challenge == nil {
 		return nil
 	}
-	values := strings.NewReplacer("$node", "n1", "$elapsed", "1s")
+	values := strings.NewReplacer("$node", "n1", "$elapsed", "1s", "$first_index", "1")
 	for _, cond := range slices.Concat(slices.Concat(l.Challenge.Stages...), l.Challenge.Forbidden) {
 		cond.Command = values.Replace(cond.Command)
 		all = append(all, cond.Instruction)

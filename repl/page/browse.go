@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"kv/repl/command"
+	"kv/client"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -21,7 +21,7 @@ type query struct {
 	Value   string `json:"value"`   // for find
 	Regex   bool   `json:"regex"`   // for find
 	Deleted bool   `json:"deleted"` // for find: also the keys that only the history has
-	Through uint64 `json:"through"` // for changes: the newest revision to list; 0 for no bound
+	Through uint64 `json:"through"` // for changes and history: the newest revision to list; 0 for no bound
 	At      string `json:"at"`      // the member that answers from its own state; "" to ask the cluster
 	Limit   int    `json:"limit"`
 }
@@ -37,6 +37,9 @@ type listHead struct {
 	Compacted   uint64 `json:"compacted,omitempty"`   // see client.RangeHistory
 	Losses      string `json:"losses,omitempty"`      // a sentence that names the folders which have lost changes
 	Unsupported bool   `json:"unsupported,omitempty"` // the cluster cannot tell the changes of a prefix
+	// Newest is the revision of the last change of a history's key. Its versions before KeptFrom are known to be gone.
+	Newest   uint64 `json:"newest,omitempty"`
+	KeptFrom uint64 `json:"kept_from,omitempty"`
 	// BeginsAtGrant says that Compacted is the revision of the user's grant.
 	BeginsAtGrant bool `json:"begins_at_grant,omitempty"`
 	// Readable is set if the user may read only these parts of a prefix. The changes are those of the first part.
@@ -48,7 +51,15 @@ func (q query) isValid() bool {
 	return isKnown && q.Limit >= 1 && q.Limit <= mostBrowsed
 }
 
-// line returns the command of the shell for a query. All that the person has typed is quoted.
+// source returns the options that choose who answers a query.
+func (q query) source() []client.ReadOption {
+	if q.At == "" {
+		return nil
+	}
+	return []client.ReadOption{client.Stale(), client.At(q.At)}
+}
+
+// line returns the command of the shell for tree or find. All that the person has typed is quoted.
 func (q query) line() string {
 	line := q.Command + " -limit " + strconv.Itoa(q.Limit)
 	if q.At != "" {
@@ -63,8 +74,8 @@ func (q query) line() string {
 	return line + " -- " + syntax.Quote(string(q.Word))
 }
 
-// browse answers a query as its command does with -o jsonl, line by line. An error is the last line. Unlike run, it
-// leaves no trace among what happened.
+// browse answers a query line by line, tree and find as those commands do with -o jsonl. An error is the last line.
+// Unlike run, it leaves no trace among what happened.
 func (s *server) browse(w http.ResponseWriter, r *http.Request) {
 	var q query
 	if !read(w, r, &q) {
@@ -77,18 +88,18 @@ func (s *server) browse(w http.ResponseWriter, r *http.Request) {
 	}
 	send := stream(w)
 	p := print.Printer{Out: flushing{w}, Format: print.JSONLines}
-	if q.Command == "changes" {
-		if err := sendChanges(r.Context(), s.env.Client, q, send); err != nil {
-			p.Error(err, "")
+	var err error
+	switch q.Command {
+	case "changes":
+		err = sendChanges(r.Context(), s.env.Client, q, send)
+	case "history":
+		err = sendVersions(r.Context(), s.env.Client, q, send)
+	default:
+		var answer any
+		answer, err = s.env.Ask(r.Context(), q.line())
+		if err == nil {
+			err = p.Value(answer, 0)
 		}
-		return
-	}
-	answer, err := s.env.Ask(r.Context(), q.line())
-	if err == nil && q.Command == "history" {
-		err = send(headLine{listHead{Argument: command.PasteArgument(string(q.Word))}})
-	}
-	if err == nil {
-		err = p.Value(answer, 0)
 	}
 	if err == nil && q.Deleted {
 		err = sendDeleted(r.Context(), s.env.Client, q, send)

@@ -46,12 +46,13 @@ func TestQueries(t *testing.T) {
 func TestQueriesWhileMessagesAreHeld(t *testing.T) {
 	v := visit(t, temporary(t, 3, patient))
 	v.run("put city Rome; expect get city == Rome @all within 30s; hold -pace step")
-	for _, command := range []string{"tree", "find", "history"} {
+	wanted := map[string]string{"tree": `"key":"city"`, "find": `"key":"city"`, "history": `"value":"Rome"`}
+	for command, want := range wanted {
 		query, _ := json.Marshal(map[string]any{"command": command, "word": []byte("city"), "at": "n2", "limit": 10})
 		response := v.ask(t.Context(), "POST", "browse", string(query), nil)
 		got, err := io.ReadAll(response.Body)
 		response.Body.Close()
-		if err != nil || !strings.Contains(string(got), `"key":"city"`) {
+		if err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("%s: %s, %v", command, got, err)
 		}
 	}

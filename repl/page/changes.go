@@ -3,9 +3,12 @@ package page
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"kv/client"
+	"kv/client/backup"
+	"kv/internal/words"
 	"kv/repl/keyspace"
 )
 
@@ -26,6 +29,8 @@ type folderRevision struct {
 	Lost    bool   `json:"lost,omitempty"`
 	// LeaseEnded: each of its changes in the folder is a deletion by the end of a lease.
 	LeaseEnded bool `json:"lease_ended,omitempty"`
+	// Lock: it has only changed the key of a lock or an election.
+	Lock bool `json:"lock,omitempty"`
 }
 
 // namedKeys counts keys, and names the first of them.
@@ -49,6 +54,23 @@ func (r *folderRevision) add(c client.Change) {
 	if keys.Count <= mostNamed {
 		keys.First = append(keys.First, []byte(c.KV.Key))
 	}
+}
+
+// endsWithLease matches the keys of locks and elections, which are named after their leases, and some others.
+var endsWithLease = words.Regexp(`/[0-9a-f]+(-[0-9]+)?$`)
+
+// isOfLock reports whether `undo` would refuse a revision because its only key belongs to a lock or an election. A
+// deletion does not tell the lease that its key had, so the plan of the undo decides, which takes a request.
+func (r *folderRevision) isOfLock(ctx context.Context, c *client.Client) bool {
+	keys := slices.Concat(r.Put.First, r.Deleted.First)
+	if len(keys) != 1 || r.Outside > 0 || r.Denied || r.LeaseEnded || !endsWithLease().Match(keys[0]) {
+		return false
+	}
+	plan, err := backup.NewUndoPlan(ctx, c, r.Revision, nil)
+	if err == nil {
+		_ = plan.Close() // the plan has changed nothing
+	}
+	return errors.Is(err, backup.ErrNothingToUndo)
 }
 
 // readHistory reads the changes of a prefix, without values. If the user may read only parts of the prefix, it reads
@@ -91,12 +113,16 @@ func sendChanges(ctx context.Context, c *client.Client, q query, send func(any) 
 		return err
 	}
 	var r folderRevision
+	sendRevision := func() error {
+		r.Lock = r.isOfLock(ctx, c)
+		return send(r)
+	}
 	for change, err := range found.All() {
 		if err != nil {
 			return err
 		}
 		if r.Revision != 0 && r.Revision != change.KV.ModRevision {
-			if err := send(r); err != nil {
+			if err := sendRevision(); err != nil {
 				return err
 			}
 			r = folderRevision{}
@@ -109,5 +135,5 @@ func sendChanges(ctx context.Context, c *client.Client, q query, send func(any) 
 	if r.Revision == 0 {
 		return nil
 	}
-	return send(r)
+	return sendRevision()
 }

@@ -291,3 +291,74 @@ func TestPageOffersNoRefusedWrite(t *testing.T) {
 	w.Type("o\r")
 	w.shows("#found ul", "shop/opendeletedstock/olddeleted$")
 }
+
+// TestPageOffersNoRefusedUndo: a lock and a version with a lease have no button, and other keys with such names have.
+func TestPageOffersNoRefusedUndo(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	s := oneNode(t)
+	mustRun(t, s, "set l = lease grant 1h")
+	// These are the writes of a session that takes and releases the lock jobs.
+	mustRun(t, s, "put jobs/$l-1 '' -lease $l; delete jobs/$l-1")
+	mustRun(t, s, "put month/2026-12 1; delete month/2026-12")
+	mustRun(t, s, "put door shut; put door open -lease $l; lease revoke $l")
+	w := openKeys(t, s)
+	const commands = `[...document.querySelectorAll("%s li .button")].map(b => b.title).join() === %q`
+	w.Wait(fmt.Sprintf(commands, "#changes", "undo 7,undo 6,undo 5,undo 4"))
+	w.shows("#changes ul", `deleted jobs/1-1Locks and elections.*put jobs/1-1Locks and elections`)
+	w.Click(button("#changes ul", "put door"))
+	w.Wait(fmt.Sprintf(commands, "#versions", "revert door 6"))
+	w.shows("#versions li:nth-child(2)", "revert door 7 tries to put it back")
+}
+
+// TestPageShowsOlderVersions: the older versions of a busy key continue those that are shown.
+func TestPageShowsOlderVersions(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	s := oneNode(t)
+	write := func(times int) {
+		for range times {
+			mustRun(t, s, "put k v")
+		}
+	}
+	write(35)
+	w := openKeys(t, s)
+	w.Click(button("#found ul", "k"))
+	w.touch("#live-versions")
+	write(40)
+	w.holdsStill(t, "#live-versions")
+	w.Click(button("#versions", "Show more"))
+	w.Wait(`document.querySelectorAll("#versions li").length === 30`)
+	w.shows("#live-versions > p", "At least 30 new versions")
+	w.shows("#versions ul", `^old · revision 36 .*revision 7 `)
+}
+
+// TestPageForgetsErasedValues: lists that hold still keep their rows, but no erased value, and no button for one.
+func TestPageForgetsErasedValues(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	for name, c := range map[string]struct{ before, after string }{
+		"deleted": {before: "delete k"},
+		"quiet":   {before: "put k new; put other 1"}, // this erasure makes no revision
+		"busy":    {before: "put k new", after: strings.Repeat("; put k newer", 20)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := oneNode(t)
+			mustRun(t, s, "put k secret1; put k secret2")
+			w := openKeys(t, s)
+			w.Click(button("#found ul", "k"))
+			w.Click(`document.querySelectorAll("#versions summary")[1]`)
+			w.shows("#live-keys", "secret2")
+			w.touch("#live-keys")
+			// The open row closes when its value is erased, so the focus has to hold the versions still.
+			w.Eval[any](`document.querySelector("#live-versions").focus()`)
+			mustRun(t, s, c.before)
+			w.shows("#live-versions > p", "1 new version")
+			w.awaitButtons()
+			mustRun(t, s, "erase k -y"+c.after)
+			w.shows("#versions ul", `revision 3 · no longer kept.*revision 2 · no longer kept`)
+			w.Wait(`!document.querySelector("#versions li .button")`)
+			w.Wait(`!/secret/.test(["#browser", "#keys"].map(part => document.querySelector(part).textContent))`)
+		})
+	}
+}

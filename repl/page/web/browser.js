@@ -16,7 +16,7 @@ import { mayWrite, unreadable } from './values.js'
 /** @import { Source } from './values.js' */
 /** @typedef {import('./text.js').Data} Data */
 /** @typedef {{key: Data, folder?: boolean, keys?: number, deleted_key?: string}} Row A line of `tree` or `find`. */
-/** @typedef {{type: string, value: Data | null, revision: number, lease: number | null} & Stamp} Version A line of `history`. */
+/** @typedef {{revision: number, value: Data, deleted?: boolean, has_lease?: boolean} & Stamp} Version */
 /** @typedef {{command: string, word: string, value?: string, regex?: boolean}} Query See browse.go. The word has a character per byte. */
 
 /** @type {HTMLFormElement} */ const form = $('#search')
@@ -115,7 +115,7 @@ class Answer {
    * Asks for one line more than the limit, to know whether there are more. The old lines stay until the end. An empty
    * list fills as the lines come.
    * @param {boolean} isAwaited
-   * @param {number} [through] The newest revision of the changes to read.
+   * @param {number} [through] The newest revision of the changes or versions to read.
    */
   async read(isAwaited, through) {
     if (!this.asked) return
@@ -172,8 +172,10 @@ class Answer {
     if (this.failure) return [`${this.failure} `, !source.obstacle && again]
     const readMore = () => {
       asked.limit = Math.min(3 * limit, mostRows)
-      // The older changes continue those that the person sees, however many have come since.
-      this.read(true, query.command === 'changes' ? this.list.shown[0]?.revision : undefined)
+      // The older changes or versions continue those that the person sees, however many have come since.
+      const through = this.list.shown[0]?.revision
+      if (through) this.list.hold()
+      this.read(true, through)
     }
     const more = limit < mostRows ? button('Show more', readMore) : 'Search for the others.'
     return [
@@ -232,6 +234,7 @@ class Changes extends Answer {
 
 const found = new Answer($('#found'), 'key', row => JSON.stringify([row.key, row.folder, row.deleted_key]))
 const versions = new Answer($('#versions'), 'version', version => version.revision)
+versions.none = 'No version is kept. '
 const changes = new Changes($('#changes'), 'change', row => row.revision)
 
 /**
@@ -293,24 +296,30 @@ function showPath(steps) {
 }
 
 /**
- * The newest version is open, and the others open with a click.
+ * The newest version is open, and the others open with a click. While the list holds still, a version keeps its row
+ * even after it was erased, but not its value.
  * @param {Version} version
  * @param {number} index
  */
 function drawVersion(version, index) {
-  const { type, value, revision, lease } = version
-  const bytes = bytesOf(value ?? ''), text = textOf(bytes.slice(0, mostText), true)
-  const isReplaced = version !== versions.lines[0] // while the list holds still
-  const age = index ? '' : isReplaced ? 'old' : versions.isCurrent() ? 'now' : 'last known'
-  const facts = [`revision ${revision}`, type === 'delete' ? 'deleted' : `${grouped(bytes.length)} B`, lease ? 'with a lease' : '']
+  const { revision, value, deleted, has_lease: hasLease } = version
+  const { argument = '', newest, kept_from: keptFrom = 0 } = versions.head
+  const bytes = bytesOf(value), text = textOf(bytes.slice(0, mostText), true)
+  const age = index ? '' : revision !== newest ? 'old' : versions.isCurrent() ? 'now' : 'last known'
+  const absence = deleted ? 'deleted' : revision < keptFrom && 'no longer kept'
+  const facts = [`revision ${revision}`, absence || `${grouped(bytes.length)} B`, hasLease ? 'with a lease' : '']
   const stamp = h('span', { class: 'stamp' }, stampText(version))
   const title = h('span', {}, age && [h('span', { class: 'age' }, age), ' · '], `${facts.filter(Boolean).join(' · ')} · `, stamp)
-  if (type === 'delete') return h('li', { key: revision, class: 'deleted' }, title)
+  if (absence) return h('li', { key: revision, class: 'deleted' }, title)
   const shown = bytes.length > mostText ? `${text}…\n(get KEY -raw in the shell prints all of it)` : indented(text)
   const summary = h('summary', {}, title, h('code', {}, text.slice(0, 200)))
-  const details = h('details', { open: index === 0, class: index === 0 && 'newest' }, summary, h('pre', {}, shown))
-  const canRevert = index > 0 && mayWrite(source, opened ?? '')
-  return h('li', { key: revision }, details, canRevert && revertButton(versions.head.argument ?? '', revision))
+  const mayRevert = index > 0 && mayWrite(source, opened ?? '')
+  // The time of an old version can run out without a change in the store, so the page cannot promise a revert.
+  const command = h('code', {}, `revert ${argument} ${revision}`)
+  const aboutLease = mayRevert && hasLease && h('small', {}, command, ' tries to put it back.')
+  const attributes = { open: index === 0, class: index === 0 && 'newest' }
+  const details = h('details', attributes, summary, h('pre', {}, shown), aboutLease)
+  return h('li', { key: revision }, details, mayRevert && !hasLease && revertButton(argument, revision))
 }
 
 /** @param {string} key */

@@ -44,9 +44,9 @@ export const revertButton = (argument, revision) =>
  * @param {(key: string) => void} openKey
  */
 export function drawRevision(row, prefix, isWritable, openKey) {
-  const { revision, put, deleted, outside, denied, lease_ended: leaseEnded } = row
+  const { revision, put, deleted, outside, denied, lock, lease_ended: leaseEnded } = row
   const isLost = row.partial || row.lost
-  const canUndo = !isLost && !leaseEnded && !denied
+  const canUndo = !isLost && !leaseEnded && !lock && !denied
   const beyond = outside ? `This revision also changed ${count(outside, 'key')} outside ${textOf(prefix)}.` : ''
   /** @type {(verb: string, keys: NamedKeys) => import('./render.js').Content} */
   const drawKeys = (verb, { count: total, first = [] }) => [
@@ -69,6 +69,7 @@ export function drawRevision(row, prefix, isWritable, openKey) {
       beyond && h('small', { class: 'beyond' }, beyond),
       isLost && h('small', {}, 'Other changes of this revision are lost.'),
       leaseEnded && h('small', {}, 'A lease has ended.'),
+      lock && h('small', {}, 'Locks and elections are not taken back.'),
       denied && isWritable && h('small', {}, 'It also changed keys that you may not change.'),
     ),
     canUndo && commandButton({ words: 'Take back', command: `undo ${revision}`, remark: beyond }),

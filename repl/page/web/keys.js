@@ -8,6 +8,7 @@ import { h, render } from './render.js'
 import { count, visible } from './words.js'
 
 /** @import { Frame } from './frame.js' */
+/** @typedef {{key: string, name: string, value: string, attributes: import('./render.js').Attributes}} Row */
 
 /** @param {string} bytes Those of a key, in base64. */
 function showOnEachNode(bytes) {
@@ -15,8 +16,8 @@ function showOnEachNode(bytes) {
   openTab('cluster')
 }
 
-/** @type {LiveList<import('./render.js').Shape>} */
-const list = new LiveList('live-keys', 'key', row => row.attributes.key)
+/** @type {LiveList<Row>} */
+const list = new LiveList('live-keys', 'key', row => row.key)
 
 /** @param {string[]} [path] */
 const browse = path => openBrowser(path, key => showOnEachNode(btoa(key)))
@@ -33,31 +34,27 @@ export function drawKeys({ keys, groups, key_count: total, unlisted, members, st
   const none = members.some(m => m.state === 'running' && m.applied === m.last) ? 'No keys yet' : 'No keys applied yet'
   const followed = followedKey()
   const kept = followed && !keys.some(k => k.bytes === followed.bytes) ? [{ ...followed, key: followed.name, value: '' }] : []
-  /**
-   * @type {(key: string, name: string, value: string, attributes: import('./render.js').Attributes) =>
-   *   import('./render.js').Shape}
-   */
-  const row = (key, name, value, attributes) =>
-    h(
-      'li',
-      { key },
-      h('button', { type: 'button', ...attributes }, h('span', {}, visible(name)), h('code', {}, visible(value))),
-    )
+  /** @type {Row[]} */
   const rows = [
-    ...[...kept, ...keys].map(key =>
-      row(key.bytes, key.key, key.value, {
-        'aria-pressed': String(key.bytes === followed?.bytes),
-        onclick: () => (key.bytes === followed?.bytes ? stopFollowing() : showOnEachNode(key.bytes)),
-      }),
-    ),
-    ...groups.map(({ bytes, prefix, count: number }) =>
-      row(`${bytes}…`, `${prefix}…`, count(number, 'key'), { onclick: () => browse([atob(bytes)]) }),
-    ),
+    ...[...kept, ...keys].map(({ bytes, key: name, value }) => {
+      const onclick = () => (bytes === followed?.bytes ? stopFollowing() : showOnEachNode(bytes))
+      return { key: bytes, name, value, attributes: { 'aria-pressed': String(bytes === followed?.bytes), onclick } }
+    }),
+    ...groups.map(({ bytes, prefix, count: number }) => {
+      const attributes = { onclick: () => browse([atob(bytes)]) }
+      return { key: `${bytes}…`, name: `${prefix}…`, value: count(number, 'key'), attributes }
+    }),
   ]
+  /** @param {Row} row While the list holds still, it may be an old one, whose value may have been erased since. */
+  const drawRow = row => {
+    const value = h('code', {}, rows.includes(row) && visible(row.value))
+    const name = h('span', {}, visible(row.name))
+    return h('li', { key: row.key }, h('button', { type: 'button', ...row.attributes }, name, value))
+  }
   render(
     $('#keys'),
     h('h2', { 'aria-level': 1 }, total ? count(total, 'key') : unlisted ? 'Keys' : none),
-    list.draw(rows, shape => shape, { attributes: { translate: 'no' }, isCut: total > rows.length }),
+    list.draw(rows, drawRow, { attributes: { translate: 'no' }, isCut: total > rows.length }),
     // This comes and goes with the keys, so above the list it would move the rows.
     keys.length + kept.length > 0 &&
       !statusOnly &&

@@ -8,6 +8,9 @@ import { count } from './words.js'
 /** A row that the person has opened. The newest version of a key is open from the start. */
 const openRow = 'details[open]:not(.newest), [aria-current]'
 
+/** A list whose status line has the pointer. That line has the button "Show more". */
+const abovePointer = '.rows:has(+ :hover) > *'
+
 /** @template T */
 export class LiveList {
   /** @type {T[]} */
@@ -33,7 +36,12 @@ export class LiveList {
     const isCutOff = panel !== null && element.getBoundingClientRect().top < panel.getBoundingClientRect().top
     const isScrolled = isCutOff || element.getElementsByTagName('ul')[0].scrollTop > 0
     const isAsked = $('#question').open // a question takes the pointer and the focus only for a moment
-    return isScrolled || isAsked || element.matches(`:hover, :active, :focus-within, :has(${openRow})`)
+    return isScrolled || isAsked || element.matches(`:hover, ${abovePointer}, :active, :focus-within, :has(${openRow})`)
+  }
+
+  /** Keeps the list in use until the person goes elsewhere. */
+  hold() {
+    $(`#${this.id}`).focus()
   }
 
   /** Lets the next drawing show the latest rows, even if the list is in use. */
@@ -59,7 +67,7 @@ export class LiveList {
     const atLeast = isCut && added === latest.length ? 'At least ' : ''
     const news = added ? atLeast + count(added, `new ${this.noun}`) : 'The list has changed'
     const onclick = () => {
-      $(`#${this.id}`).focus() // the button is about to go
+      this.hold() // the button is about to go
       $(`#${this.id} ul`).scrollTop = 0
       this.release()
       redraw?.()

@@ -81,6 +81,8 @@ export {}
  * @property {number} [compacted]
  * @property {string} [losses]
  * @property {boolean} [unsupported]
+ * @property {number} [newest]
+ * @property {number} [kept_from]
  * @property {boolean} [begins_at_grant]
  * @property {string[]} [readable]
  */
@@ -97,6 +99,7 @@ export {}
  * @property {boolean} [denied]
  * @property {boolean} [lost]
  * @property {boolean} [lease_ended]
+ * @property {boolean} [lock]
  */
 
 /**

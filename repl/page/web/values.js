@@ -46,8 +46,9 @@ export function sourceOf(frame) {
   // Of a member that tells only its status, no more is known than whether it names a leader.
   const isCurrent = !ahead || (frame.status_only ? !ahead.commit || ahead.role !== 'unknown' : hasLeader && !holds(frame))
   return {
-    // Without a revision, only time tells that the keys may have changed.
-    state: [frame.cluster, at, ahead?.revision || Math.floor(frame.time / 5000)].join(),
+    // Without a revision, only time tells that the keys may have changed. An erasure need not make a revision, but it
+    // is an entry of the log.
+    state: [frame.cluster, at, ahead?.revision || Math.floor(frame.time / 5000), ahead?.applied].join(),
     at,
     answering: [at, ...running.map(m => m.name)],
     doubt: isCurrent ? '' : `${at} answers from its own state, which may be old.`,

@@ -47,9 +47,8 @@ type shownKey struct {
 
 // keyGroup stands for the keys of a folder.
 type keyGroup struct {
-	Bytes  []byte `json:"bytes"` // the whole prefix
-	Prefix string `json:"prefix"`
-	Count  uint64 `json:"count"`
+	Bytes []byte `json:"bytes"` // the whole prefix
+	Count uint64 `json:"count"`
 }
 
 // listKeys reads the keys to show from the own state of a member, which has about total keys. It lists, because the
@@ -76,7 +75,7 @@ func topOfTree(ctx context.Context, c *client.Client, member string, total uint6
 			break
 		}
 		if e.Keys > 0 {
-			shown.Groups = append(shown.Groups, keyGroup{[]byte(e.Name), shorten(e.Name), e.Keys})
+			shown.Groups = append(shown.Groups, keyGroup{[]byte(e.Name), e.Keys})
 			continue
 		}
 		own, err := readOwn(ctx, c, member, e.Name)
@@ -109,7 +108,7 @@ func newestKeys(ctx context.Context, c *client.Client, member string, total uint
 			return keyList{}, err
 		}
 		if counted.Count > 0 {
-			shown.Groups = append(shown.Groups, keyGroup{[]byte(prefix), prefix, counted.Count})
+			shown.Groups = append(shown.Groups, keyGroup{[]byte(prefix), counted.Count})
 			shown.KeyCount += counted.Count
 		}
 	}

@@ -362,3 +362,14 @@ func TestPageForgetsErasedValues(t *testing.T) {
 		})
 	}
 }
+
+// TestPageTellsBytesFromText: both lists of keys write the byte 01 in one way, and the text \x01 in another.
+func TestPageTellsBytesFromText(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	s := oneNode(t)
+	mustRun(t, s, `put "k\x01" byte; put 'k\x01' text`)
+	w := openKeys(t, s)
+	w.shows("#found ul", "^"+quoted(`k\x01k\\x01`)+"$")
+	w.shows("#keys ul", "^"+quoted(`k\\x01textk\x01byte`)+"$")
+}

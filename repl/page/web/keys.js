@@ -5,6 +5,7 @@ import { follow, followedKey, stopFollowing } from './follow.js'
 import { LiveList } from './live.js'
 import { currentTab, openTab } from './panes.js'
 import { h, render } from './render.js'
+import { textOf } from './text.js'
 import { count, visible } from './words.js'
 
 /** @import { Frame } from './frame.js' */
@@ -15,6 +16,14 @@ function showOnEachNode(bytes) {
   follow(bytes)
   openTab('cluster')
 }
+
+const longestName = 240 // bytes; the column has no room for more
+
+/**
+ * Writes a key as the browser of keys does, which stands beside this list.
+ * @param {string} bytes In base64.
+ */
+const nameOf = bytes => textOf(atob(bytes).slice(0, longestName))
 
 /** @type {LiveList<Row>} */
 const list = new LiveList('live-keys', 'key', row => row.key)
@@ -33,23 +42,24 @@ export function drawKeys({ keys, groups, key_count: total, unlisted, members, st
   // As after a restart.
   const none = members.some(m => m.state === 'running' && m.applied === m.last) ? 'No keys yet' : 'No keys applied yet'
   const followed = followedKey()
-  const kept = followed && !keys.some(k => k.bytes === followed.bytes) ? [{ ...followed, key: followed.name, value: '' }] : []
+  const kept = followed && !keys.some(k => k.bytes === followed.bytes) ? [{ ...followed, value: '' }] : []
   /** @type {Row[]} */
   const rows = [
-    ...[...kept, ...keys].map(({ bytes, key: name, value }) => {
+    ...[...kept, ...keys].map(({ bytes, value }) => {
+      const name = nameOf(bytes)
       const onclick = () => (bytes === followed?.bytes ? stopFollowing() : showOnEachNode(bytes))
       return { key: bytes, name, value, attributes: { 'aria-pressed': String(bytes === followed?.bytes), onclick } }
     }),
-    ...groups.map(({ bytes, prefix, count: number }) => {
+    ...groups.map(({ bytes, count: number }) => {
       const attributes = { onclick: () => browse([atob(bytes)]) }
-      return { key: `${bytes}…`, name: `${prefix}…`, value: count(number, 'key'), attributes }
+      return { key: `${bytes}…`, name: `${nameOf(bytes)}…`, value: count(number, 'key'), attributes }
     }),
   ]
   /** @param {Row} row While the list holds still, it may be an old one, whose value may have been erased since. */
   const drawRow = row => {
     const value = h('code', {}, rows.includes(row) && visible(row.value))
-    const name = h('span', {}, visible(row.name))
-    return h('li', { key: row.key }, h('button', { type: 'button', ...row.attributes }, name, value))
+    const button = h('button', { type: 'button', ...row.attributes }, h('span', {}, row.name), value)
+    return h('li', { key: row.key }, button)
   }
   render(
     $('#keys'),

@@ -277,7 +277,6 @@ export {}
 /**
  * @typedef {object} KeyGroup See page.keyGroup.
  * @property {string} bytes
- * @property {string} prefix
  * @property {number} count
  */
 

@@ -32,6 +32,7 @@ const aboutSets = '[ is a wildcard, as in [a-c]. For the bracket itself, write \
 
 const leastPause = 300 // ms between two reads of a list
 const pauseFactor = 5 // after a slow read, the cluster gets so many times as long for its users
+const longestPause = 10_000 // ms, for changes and versions: after one slow read, an erased value must not stay for long
 
 /** @type {(key: string) => void} Shows each member's own value of a key. */
 let compare = () => {}
@@ -141,7 +142,9 @@ class Answer {
     clearInterval(drawing)
     if (reading !== this.reading) return
     Object.assign(this, { lines, failure, reading: undefined, isCanceled: reading.signal.aborted })
-    this.nextRead = performance.now() + Math.max(leastPause, pauseFactor * (performance.now() - began))
+    const pause = Math.max(leastPause, pauseFactor * (performance.now() - began))
+    const isOfKeys = query.command === 'tree' || query.command === 'find' // such a read may visit all keys
+    this.nextRead = performance.now() + (isOfKeys ? pause : Math.min(pause, longestPause))
     if (through) this.state = '' // the newer changes are still to be counted
     this.draw(isAwaited)
   }

@@ -17,6 +17,8 @@ import (
 	"github.com/hinshun/vt10x"
 	"golang.org/x/term"
 	"pgregory.net/rapid"
+
+	"kv/internal/test/must"
 )
 
 // patience is how long a test waits for what must happen.
@@ -532,6 +534,8 @@ func TestColorOfUnknownCommand(t *testing.T) {
 			x.wait("> gte a")
 			x.press("\r")
 			<-result
+			// Read has returned, but its output may still be on the way. The editor writes pasteOff last.
+			must.Eventually(t, "the end of the output", func() bool { return strings.Contains(x.output(), pasteOff) })
 			if red := strings.Contains(x.output(), "\x1b[31m"); red != color {
 				t.Errorf("with Color %t, red is %t", color, red)
 			}

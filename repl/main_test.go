@@ -7,6 +7,7 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/node/nodetest/testsched"
+	"kv/repl/shelltest/testjob"
 )
 
 func TestMain(m *testing.M) {
@@ -18,6 +19,7 @@ func TestMain(m *testing.M) {
 		testsched.Spread()
 		os.Exit(shell())
 	}
+	testjob.Supervise()
 	testsched.Spread()
 	testsched.Overlap()
 	os.Unsetenv("NO_COLOR") // of the developer's shell

@@ -18,15 +18,13 @@ import (
 	"kv/node"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
+	"kv/repl/shelltest/testjob"
 )
 
 const (
 	// actAsKV in the environment makes the test binary kv itself: its processes need no build, and
 	// have the race detector, too.
 	actAsKV = "KV_TEST_ACT_AS_KV"
-	// lifeline in the environment ends such a process with its standard input, so that no node
-	// outlives a test that is killed.
-	lifeline = "KV_TEST_LIFELINE"
 	// mostWait is how long a test waits for what has to happen.
 	mostWait = time.Minute
 )
@@ -38,17 +36,12 @@ func TestMain(m *testing.M) {
 
 	terminalPrograms.Play()
 	if os.Getenv(actAsKV) != "" {
-		if os.Getenv(lifeline) != "" {
-			go func() {
-				io.Copy(io.Discard, os.Stdin)
-				os.Exit(99)
-			}()
-		}
 		if slices.Contains(os.Args, "playground") {
 			testsched.Spread()
 		}
 		main()
 	}
+	testjob.Supervise()
 	home, err := os.MkdirTemp("", "kv-home")
 	if err == nil {
 		err = isolate(home)
@@ -176,13 +169,18 @@ func finish(t testing.TB, cmd *exec.Cmd) result {
 	return launch(t, cmd)()
 }
 
-// launch starts a program, and returns a function that waits for its end.
+// launch starts a program, and returns a function that waits for its end. It kills a program that has written
+// nothing for mostWait, so a long script may take as long as a busy machine needs.
 func launch(t testing.TB, cmd *exec.Cmd) (wait func() result) {
 	t.Helper()
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	must(t, cmd.Start())
 	killer := time.AfterFunc(mostWait, func() { cmd.Process.Kill() })
+	cmd.Stdout, cmd.Stderr = progress{&out, killer}, progress{&errs, killer}
+	err := cmd.Start()
+	if err != nil {
+		killer.Stop()
+		t.Fatal(err)
+	}
 	return func() result {
 		defer killer.Stop()
 		err := cmd.Wait()
@@ -192,4 +190,16 @@ func launch(t testing.TB, cmd *exec.Cmd) (wait func() result) {
 		}
 		return result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 	}
+}
+
+// progress is an output of a program. Each write to it restarts a timer of mostWait.
+type progress struct {
+	io.Writer
+	timer *time.Timer
+}
+
+// Write implements io.Writer.
+func (p progress) Write(b []byte) (int, error) {
+	p.timer.Reset(mostWait)
+	return p.Writer.Write(b)
 }

@@ -26,7 +26,7 @@ func TestRunUsesCmd(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
 	const line = `kv put "a b" 1 && kv get "a b" && kv nodes && echo %ETCD_ENDPOINTS% && exit 42`
-	r := kv(t, []string{"TMP=" + tmp, lifeline + "="}, "playground", "-nodes", "1", "-seed", "7", "-run", line)
+	r := kv(t, []string{"TMP=" + tmp}, "playground", "-nodes", "1", "-seed", "7", "-run", line)
 	r.expect(t, 42, "\n1\n", "running", "http://127.0.0.1:", "exit code 42", "Timeline:", "no faults")
 	expectNoFiles(t, tmp)
 }
@@ -35,7 +35,7 @@ func TestRunUsesCmd(t *testing.T) {
 func TestRunEndsWithKV(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
-	p := onlyPlayground(t, tmp, "-run", "set "+lifeline+"=&& kv put began 1 && kv watch began -from-rev 1")
+	p := onlyPlayground(t, tmp, "-run", "kv put began 1 && kv watch began -from-rev 1")
 	p.waitWritten(t, "began")
 	p.kill(t)
 	onlyPlayground(t, tmp, "-run", "exit 0").wait(t) // which removes the directory of the other one

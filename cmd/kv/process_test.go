@@ -49,12 +49,9 @@ func start(t testing.TB, env []string, args ...string) *process {
 func startCommand(t testing.TB, cmd *exec.Cmd) *process {
 	t.Helper()
 	p, args := &process{cmd: cmd, exited: make(chan struct{})}, cmd.Args[1:]
-	cmd.Env = append(cmd.Env, lifeline+"=1")
 	if cmd.Stdout == nil {
 		cmd.Stdout, cmd.Stderr = p, p
 	}
-	_, err := p.cmd.StdinPipe() // the lifeline: Wait closes it
-	must(t, err)
 	must(t, p.cmd.Start())
 	go func() {
 		defer close(p.exited)
@@ -288,16 +285,8 @@ func put(t testing.TB, c *client.Client, key, value string) {
 	must(t, err)
 }
 
-// background starts a command of kv. Unlike a node it has no lifeline, since programs get its standard input.
+// background is start for any command of kv.
 func background(t *testing.T, args ...string) *process {
 	t.Helper()
-	p := &process{cmd: kvCommand(t, nil, args...), exited: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = p, p
-	must(t, p.cmd.Start())
-	go func() {
-		defer close(p.exited)
-		p.cmd.Wait() // the process state tells
-	}()
-	t.Cleanup(func() { <-p.exited }) // the end of the test's context kills it
-	return p
+	return startCommand(t, kvCommand(t, nil, args...))
 }

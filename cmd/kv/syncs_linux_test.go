@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -116,7 +115,6 @@ func startHoldingSyncs(t *testing.T, program string, args ...string) (*process, 
 	}
 	cmd := exec.Command(program, args...)
 	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	return startCommand(t, cmd), syncs
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"kv/node/nodetest/slowlink"
 	"kv/node/nodetest/testsched"
+	"kv/repl/shelltest/testjob"
 )
 
 const (
@@ -33,6 +34,7 @@ const repository = "../../.."
 // TestMain keeps the data in memory. On a disk that other programs use, a sync can take longer than an election
 // timeout. A cluster then loses its leader, and the scripts wait in vain for what only a leader does.
 func TestMain(m *testing.M) {
+	testjob.Supervise()
 	testsched.UseMemoryDir()
 	m.Run()
 }

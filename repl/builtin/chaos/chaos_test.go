@@ -23,10 +23,12 @@ import (
 	"kv/repl/script"
 	"kv/repl/shelltest/browse"
 	"kv/repl/shelltest/testfilter"
+	"kv/repl/shelltest/testjob"
 	"kv/repl/shelltest/transcript"
 )
 
 func TestMain(m *testing.M) {
+	testjob.Supervise()
 	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/proto/fault"
 )
 
@@ -26,11 +28,11 @@ import (
 // Each field of the key has another number. Each condition compares it with a lower, the same and a higher operand.
 func TestConditionsDecideAlikeOnBothAPIs(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		lease := mustGet(c.GrantID(ctx, 9, time.Hour)).ID
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		lease := must.Get(c.GrantID(ctx, 9, time.Hour)).ID
 		for range 3 {
-			mustGet(c.Put(ctx, "k", []byte("7"), client.WithLease(lease)))
+			must.Get(c.Put(ctx, "k", []byte("7"), client.WithLease(lease)))
 		}
 		fields := map[client.Field]uint64{
 			client.FieldCreateRevision: 2, client.FieldVersion: 3, client.FieldModRevision: 4,
@@ -45,7 +47,7 @@ func TestConditionsDecideAlikeOnBothAPIs(t *testing.T) {
 			client.GreaterOrEqual: {true, true, false},
 		} {
 			for field, actual := range fields {
-				if w.etcd && field == client.FieldValue && relation == client.GreaterOrEqual {
+				if w.Etcd && field == client.FieldValue && relation == client.GreaterOrEqual {
 					continue // etcd has no such condition
 				}
 				for i, want := range results {
@@ -69,7 +71,7 @@ func expectCondition(t *testing.T, c *client.Client, condition client.Compare, w
 	t.Helper()
 	conditions := []client.Compare{client.Absent("none"), condition, client.Absent("none")}
 	nested := []client.Op{client.OpTxn(client.Txn{If: conditions})}
-	got := mustGet(c.Txn(t.Context(), client.Txn{If: conditions, Then: nested, Else: nested}))
+	got := must.Get(c.Txn(t.Context(), client.Txn{If: conditions, Then: nested, Else: nested}))
 	if inner := got.Results[0].Txn.Succeeded; got.Succeeded != want || inner != want {
 		t.Errorf("the condition %+v must be %t, but is %t, and %t when nested", condition, want, got.Succeeded, inner)
 	}
@@ -77,11 +79,11 @@ func expectCondition(t *testing.T, c *client.Client, condition client.Compare, w
 
 func TestWritesChangeOnlyWhatWasAskedFor(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		lease := mustGet(c.Grant(ctx, time.Hour)).ID
-		first := mustGet(c.Put(ctx, "k", []byte("v"), client.WithLease(lease))).Revision
-		mustGet(c.Put(ctx, "k", nil, client.KeepValue(), client.KeepLease()))
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		lease := must.Get(c.Grant(ctx, time.Hour)).ID
+		first := must.Get(c.Put(ctx, "k", []byte("v"), client.WithLease(lease))).Revision
+		must.Get(c.Put(ctx, "k", nil, client.KeepValue(), client.KeepLease()))
 		for what, err := range map[string]error{
 			"a put if absent":               errorOf(c.Put(ctx, "k", nil, client.IfAbsent())),
 			"a put at an old revision":      errorOf(c.Put(ctx, "k", nil, client.IfRevision(first))),
@@ -92,15 +94,15 @@ func TestWritesChangeOnlyWhatWasAskedFor(t *testing.T) {
 			}
 		}
 		never := []client.Compare{client.Absent("k")}
-		mustGet(c.Txn(ctx, client.Txn{If: never, Then: []client.Op{client.OpDelete("k")}}))
+		must.Get(c.Txn(ctx, client.Txn{If: never, Then: []client.Op{client.OpDelete("k")}}))
 		for _, without := range []client.Range{{To: "k"}, {To: "\x00"}, {From: "k\x00"}, client.Prefix("j")} {
-			mustGet(c.DeleteRange(ctx, without))
+			must.Get(c.DeleteRange(ctx, without))
 		}
-		got := mustGet(c.Get(ctx, "k")).KV
+		got := must.Get(c.Get(ctx, "k")).KV
 		if got == nil || string(got.Value) != "v" || got.Lease != lease || got.Version != 2 {
 			t.Errorf("the key must have kept its value and its lease, but is %+v", got)
 		}
-		if old := mustGet(c.Get(ctx, "k", client.AtRevision(first))).KV; old.Version != 1 {
+		if old := must.Get(c.Get(ctx, "k", client.AtRevision(first))).KV; old.Version != 1 {
 			t.Errorf("a read at the first revision returns %+v", old)
 		}
 	})
@@ -108,17 +110,17 @@ func TestWritesChangeOnlyWhatWasAskedFor(t *testing.T) {
 
 func TestLeaseLastsForItsTTLAndIsNotRenewedAfterwards(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		const ttl = 2500 * time.Millisecond // etcd has whole seconds
-		ctx, c := t.Context(), w.dial()
-		lease := mustGet(c.Grant(ctx, ttl)).ID
-		mustGet(c.Put(ctx, "k", nil, client.WithTTL(ttl)))
-		exact := mustGet(w.other.Grant(ctx, ttl)).ID
-		if promised := mustGet(c.KeepAlive(ctx, exact)).TTL; promised > ttl {
+		ctx, c := t.Context(), w.Dial()
+		lease := must.Get(c.Grant(ctx, ttl)).ID
+		must.Get(c.Put(ctx, "k", nil, client.WithTTL(ttl)))
+		exact := must.Get(w.Other.Grant(ctx, ttl)).ID
+		if promised := must.Get(c.KeepAlive(ctx, exact)).TTL; promised > ttl {
 			t.Errorf("a renewal promises %v for a lease of %v", promised, ttl)
 		}
 		time.Sleep(ttl - 100*time.Millisecond)
-		if mustGet(c.Get(ctx, "k")).KV == nil {
+		if must.Get(c.Get(ctx, "k")).KV == nil {
 			t.Error("a key has ended before its TTL")
 		}
 		if _, err := c.LeaseInfo(ctx, lease); err != nil {
@@ -133,12 +135,12 @@ func TestLeaseLastsForItsTTLAndIsNotRenewedAfterwards(t *testing.T) {
 
 func TestWatchHasEachChangeOrReportsTheCompaction(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := within(t, 10*time.Second), w.dial()
-		first := mustGet(c.Put(ctx, "k", nil)).Revision
-		mustGet(c.Delete(ctx, "k"))
-		mustGet(c.Put(ctx, "k", nil))
-		last := mustGet(c.Delete(ctx, "k")).Revision
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := within(t, 10*time.Second), w.Dial()
+		first := must.Get(c.Put(ctx, "k", nil)).Revision
+		must.Get(c.Delete(ctx, "k"))
+		must.Get(c.Put(ctx, "k", nil))
+		last := must.Get(c.Delete(ctx, "k")).Revision
 		// replay returns the changes up to the last revision as text.
 		replay := func(opts ...client.WatchOption) (string, error) {
 			opts = append(opts, client.FromRevision(first), client.Progress(time.Second))
@@ -173,7 +175,7 @@ func TestWatchHasEachChangeOrReportsTheCompaction(t *testing.T) {
 				t.Errorf("a watch must have each change once: got %q, %v, want %q", got, err, want)
 			}
 		}
-		mustGet(c.Compact(ctx, last))
+		must.Get(c.Compact(ctx, last))
 		if got, err := replay(); !errors.Is(err, client.ErrCompacted) {
 			t.Errorf("a watch must report that its changes were compacted: got %q, %v", got, err)
 		}
@@ -183,11 +185,11 @@ func TestWatchHasEachChangeOrReportsTheCompaction(t *testing.T) {
 // n1 is cut off while it leads, so it cannot know whether its state is still current.
 func TestReadsAreLinearizableUnlessAskedOtherwise(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 2, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		mustGet(c.Put(ctx, "k", nil))
-		mustDo(w.Break(fault.Fault{Kind: fault.Isolate, Node: "n1"}))
-		mustGet(c.Get(ctx, "k", client.Stale()))
+	worldtest.OnBothAPIs(t, 2, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		must.Get(c.Put(ctx, "k", nil))
+		must.Do(w.Break(fault.Fault{Kind: fault.Isolate, Node: "n1"}))
+		must.Get(c.Get(ctx, "k", client.Stale()))
 
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -199,7 +201,7 @@ func TestReadsAreLinearizableUnlessAskedOtherwise(t *testing.T) {
 			"WatchKey": func() error { return errorOf(c.WatchKey(ctx, "k")) },
 			"Txn":      func() error { return errorOf(c.Txn(ctx, client.Txn{Then: []client.Op{client.OpGet("k")}})) },
 			"BackupState": func() error {
-				_, _, err := w.other.BackupState(ctx)
+				_, _, err := w.Other.BackupState(ctx)
 				return err
 			},
 		} {
@@ -216,18 +218,18 @@ func TestReadsAreLinearizableUnlessAskedOtherwise(t *testing.T) {
 // etcd sends each page as the answer to a request of its own. Another program deletes the keys after the first one.
 func TestPagesOfAListAreOfOneRevision(t *testing.T) {
 	t.Parallel()
-	onEtcdAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnEtcdAPI(t, func(t *testing.T, w *worldtest.World) {
 		const keys = 100
-		w.fill("k/", keys, 1)
-		c := w.dialWithAnswers(func(req any) error {
+		w.Fill("k/", keys, 1)
+		c := w.DialWithAnswers(func(req any) error {
 			if _, isPage := req.(*pb.RangeRequest); isPage {
-				mustGet(w.other.DeleteRange(t.Context(), client.Prefix("k/")))
+				must.Get(w.Other.DeleteRange(t.Context(), client.Prefix("k/")))
 			}
 			return nil
 		})
 		listed := 0
-		for _, err := range mustGet(c.List(t.Context(), "k/")).All() {
-			mustDo(err)
+		for _, err := range must.Get(c.List(t.Context(), "k/")).All() {
+			must.Do(err)
 			listed++
 		}
 		if listed != keys {
@@ -239,9 +241,9 @@ func TestPagesOfAListAreOfOneRevision(t *testing.T) {
 // A real etcd may report each of these errors for a write that it has executed. It has no request IDs.
 func TestWriteThatEtcdMayHaveExecutedIsNotRepeated(t *testing.T) {
 	t.Parallel()
-	onEtcdAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnEtcdAPI(t, func(t *testing.T, w *worldtest.World) {
 		var failure error
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, writes := req.(*pb.TxnRequest); writes {
 				return failure
 			}
@@ -257,7 +259,7 @@ func TestWriteThatEtcdMayHaveExecutedIsNotRepeated(t *testing.T) {
 			if outcome := client.OutcomeOf(err); outcome != client.Unknown {
 				t.Errorf("after %q, the outcome must be unknown, but is %v", failure, outcome)
 			}
-			if got := mustGet(w.other.Get(t.Context(), key)).KV; got == nil || got.Version != 1 {
+			if got := must.Get(w.Other.Get(t.Context(), key)).KV; got == nil || got.Version != 1 {
 				t.Errorf("after %q, the put must be neither repeated nor undone, but the key is %+v", failure, got)
 			}
 		}
@@ -267,9 +269,9 @@ func TestWriteThatEtcdMayHaveExecutedIsNotRepeated(t *testing.T) {
 // etcd executes each kind of write, but the answer is lost.
 func TestNoKindOfWriteIsRepeatedOnEtcd(t *testing.T) {
 	t.Parallel()
-	onEtcdAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnEtcdAPI(t, func(t *testing.T, w *worldtest.World) {
 		ctx, executed := t.Context(), 0
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			switch req.(type) {
 			case *pb.PutRequest, *pb.DeleteRangeRequest, *pb.TxnRequest, *pb.CompactionRequest,
 				*pb.LeaseGrantRequest, *pb.LeaseRevokeRequest:
@@ -279,8 +281,8 @@ func TestNoKindOfWriteIsRepeatedOnEtcd(t *testing.T) {
 			}
 			return nil
 		})
-		lease := mustGet(w.other.Grant(ctx, time.Hour)).ID
-		revision := mustGet(w.other.Put(ctx, "k", nil)).Revision
+		lease := must.Get(w.Other.Grant(ctx, time.Hour)).ID
+		revision := must.Get(w.Other.Put(ctx, "k", nil)).Revision
 		txn := client.Txn{Then: []client.Op{client.OpPut("k", nil)}}
 		for method, write := range map[string]func() error{
 			"Put":         func() error { return errorOf(c.Put(ctx, "k", nil)) },
@@ -304,17 +306,17 @@ func TestNoKindOfWriteIsRepeatedOnEtcd(t *testing.T) {
 // etcd sends a large revision in fragments. Each one takes so long here that notices of progress come between them.
 func TestWatchOfEtcdKeepsARevisionWhole(t *testing.T) {
 	t.Parallel()
-	onEtcdAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnEtcdAPI(t, func(t *testing.T, w *worldtest.World) {
 		const keys = 2
 		ctx := within(t, time.Minute)
 		for i := range keys {
-			mustGet(w.other.Put(ctx, fmt.Sprint("k", i), make([]byte, 600<<10)))
+			must.Get(w.Other.Put(ctx, fmt.Sprint("k", i), make([]byte, 600<<10)))
 		}
-		c := w.dial(client.WithDialOptions(grpc.WithStreamInterceptor(slowFragments)))
-		watch := mustGet(c.Watch(ctx, client.Prefix("k"), client.WatchPrev(), client.Progress(time.Second)))
-		deleted := mustGet(w.other.DeleteRange(ctx, client.Prefix("k"))).Revision
+		c := w.Dial(client.WithDialOptions(grpc.WithStreamInterceptor(slowFragments)))
+		watch := must.Get(c.Watch(ctx, client.Prefix("k"), client.WatchPrev(), client.Progress(time.Second)))
+		deleted := must.Get(w.Other.DeleteRange(ctx, client.Prefix("k"))).Revision
 		for got, err := range watch.All() {
-			mustDo(err)
+			must.Do(err)
 			if got.Revision < deleted {
 				continue
 			}
@@ -347,11 +349,11 @@ func (s slowEvents) RecvMsg(m any) error {
 
 func TestWatchLeavesAMemberThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 3, nil, func(t *testing.T, w *worldtest.World) {
 		ctx := within(t, 30*time.Second)
-		watch := mustGet(w.dial().WatchKey(ctx, "k"))
-		mustDo(w.Break(fault.Fault{Kind: fault.Isolate, Node: watch.Member}))
-		mustGet(w.other.Put(ctx, "k", nil))
+		watch := must.Get(w.Dial().WatchKey(ctx, "k"))
+		must.Do(w.Break(fault.Fault{Kind: fault.Isolate, Node: watch.Member}))
+		must.Get(w.Other.Put(ctx, "k", nil))
 		for _, err := range watch.All() {
 			if err != nil {
 				t.Errorf("a watch has missed a change, because it has stayed at a member without a leader: %v", err)
@@ -364,11 +366,11 @@ func TestWatchLeavesAMemberThatIsCutOff(t *testing.T) {
 // An old etcd answers a request for progress with its newest revision, even if it has not sent all events before it.
 func TestWatchTrustsNoProgressOfAnOldEtcd(t *testing.T) {
 	t.Parallel()
-	onEtcdAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnEtcdAPI(t, func(t *testing.T, w *worldtest.World) {
 		for version, want := range map[string]bool{"3.4.30": false, "3.4.31": true, "3.5.12": false, "3.5.13": true} {
-			c := w.dial(withEtcdVersion(version))
-			watch := mustGet(c.WatchKey(within(t, time.Second), "k", client.Progress(200*time.Millisecond)))
-			newest, trusted := mustGet(w.other.Put(t.Context(), "other", nil)).Revision, false
+			c := w.Dial(withEtcdVersion(version))
+			watch := must.Get(c.WatchKey(within(t, time.Second), "k", client.Progress(200*time.Millisecond)))
+			newest, trusted := must.Get(w.Other.Put(t.Context(), "other", nil)).Revision, false
 			for got := range watch.All() {
 				trusted = trusted || got.Revision == newest
 			}
@@ -395,15 +397,15 @@ func withEtcdVersion(version string) client.Option {
 
 func TestCompactionHidesWhatItsRevisionHasReplaced(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		mustGet(c.Put(ctx, "k", []byte("leaked")))
-		fresh := mustGet(c.Put(ctx, "k", []byte("fresh"))).Revision
-		mustGet(c.Put(ctx, "k", []byte("later")))
-		mustGet(c.Compact(ctx, fresh))
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		must.Get(c.Put(ctx, "k", []byte("leaked")))
+		fresh := must.Get(c.Put(ctx, "k", []byte("fresh"))).Revision
+		must.Get(c.Put(ctx, "k", []byte("later")))
+		must.Get(c.Compact(ctx, fresh))
 		var values []string
-		for change, err := range mustGet(c.History(ctx, "k")).All() {
-			values = append(values, string(mustGet(change, err).KV.Value))
+		for change, err := range must.Get(c.History(ctx, "k")).All() {
+			values = append(values, string(must.Get(change, err).KV.Value))
 		}
 		if !slices.Equal(values, []string{"later", "fresh"}) {
 			t.Errorf("the history has %q", values)
@@ -411,9 +413,9 @@ func TestCompactionHidesWhatItsRevisionHasReplaced(t *testing.T) {
 		if _, err := c.Revert(ctx, "k", fresh-1); !errors.Is(err, client.ErrCompacted) {
 			t.Errorf("a revert to the hidden version: %v", err)
 		}
-		watch := mustGet(c.WatchKey(ctx, "k", client.FromRevision(fresh), client.WatchPrev()))
+		watch := must.Get(c.WatchKey(ctx, "k", client.FromRevision(fresh), client.WatchPrev()))
 		for changes, err := range watch.All() {
-			if first := mustGet(changes, err).Changes[0]; first.KV.ModRevision != fresh || first.Prev != nil {
+			if first := must.Get(changes, err).Changes[0]; first.KV.ModRevision != fresh || first.Prev != nil {
 				t.Errorf("a watch from the compaction begins with %+v", first)
 			}
 			break
@@ -425,18 +427,18 @@ func TestCompactionHidesWhatItsRevisionHasReplaced(t *testing.T) {
 // revision, near the border between two batches.
 func TestHistorySkipsNoShortLivedKey(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		put := mustGet(c.Put(ctx, "k", nil)).Revision
-		mustGet(c.Delete(ctx, "k"))
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		put := must.Get(c.Put(ctx, "k", nil)).Revision
+		must.Get(c.Delete(ctx, "k"))
 		for age := 2; age <= 130; age++ {
-			mustGet(c.Put(ctx, "other", nil))
+			must.Get(c.Put(ctx, "other", nil))
 			if age < 127 {
 				continue
 			}
 			var got []uint64
-			for change, err := range mustGet(c.History(ctx, "k")).All() {
-				got = append(got, mustGet(change, err).KV.ModRevision)
+			for change, err := range must.Get(c.History(ctx, "k")).All() {
+				got = append(got, must.Get(change, err).KV.ModRevision)
 			}
 			if len(got) != 2 || got[0] != put+1 || got[1] != put {
 				t.Errorf("after %d revisions, the history must have the deletion and the put, but has %v", age, got)

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -20,7 +21,7 @@ type backups struct {
 
 // serveBackups starts a member with that service. It lists only another member, at an address without a listener.
 func serveBackups(t *testing.T) *backups {
-	l := mustGet(testsched.TCP(t).Listen("127.0.0.1:0"))
+	l := must.Get(testsched.TCP(t).Listen("127.0.0.1:0"))
 	b := &backups{member: &member{name: "n1", address: l.Addr().String(), cluster: "c"}}
 	advertised := table(&member{name: "n2", address: deadAddress(t), cluster: "c"})
 	b.members = func() (*kvv1.MembersResponse, error) { return advertised, nil }

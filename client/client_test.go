@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -170,7 +171,7 @@ func TestLeaderChange(t *testing.T) {
 			}
 			done <- err
 		}()
-		waitFor(t, "a second round", func() bool { return a.puts.Load() > 2 })
+		must.Eventually(t, "a second round", func() bool { return a.puts.Load() > 2 })
 		a.script(pointingAt("n2", b.address))
 		b.script(func(m *member) { m.put = nil })
 		if err := <-done; err != nil {
@@ -200,7 +201,7 @@ func TestDiscoversMembers(t *testing.T) {
 		if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "the member table", func() bool { return len(c.Addresses()) == 2 })
+		must.Eventually(t, "the member table", func() bool { return len(c.Addresses()) == 2 })
 		a.stop()
 		if r, err := c.Get(within(t, 10*time.Second), "k"); err != nil || r.Member != "n2" {
 			t.Errorf("%+v, %v", r, err)
@@ -355,7 +356,7 @@ func TestTimeoutAndCancelDuringWrite(t *testing.T) {
 		before := m.puts.Load()
 		done := make(chan error, 1)
 		go func() { _, err := c.Put(ctx, "k", nil); done <- err }()
-		waitFor(t, "the write to arrive", func() bool { return m.puts.Load() > before })
+		must.Eventually(t, "the write to arrive", func() bool { return m.puts.Load() > before })
 		cancel()
 		if err := <-done; !errors.Is(err, client.ErrCanceled) || client.OutcomeOf(err) != client.Unknown {
 			t.Errorf("canceled: %v, %v", err, client.OutcomeOf(err))
@@ -520,7 +521,7 @@ func testOtherServersAtAddress(t *testing.T) {
 func unstartedWebServer(t *testing.T) *httptest.Server {
 	t.Helper()
 	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	return &httptest.Server{Listener: l, Config: &http.Server{Handler: http.NotFoundHandler()}}
 }
 
@@ -578,7 +579,7 @@ func TestCloseEndsCallsAndIsIdempotent(t *testing.T) {
 		put, get := make(chan error, 1), make(chan error, 1)
 		go func() { _, err := c.Put(within(t, 30*time.Second), "k", nil); put <- err }()
 		go func() { _, err := c.Get(within(t, 30*time.Second), "k"); get <- err }()
-		waitFor(t, "both calls", func() bool { return m.puts.Load() > 0 && m.gets.Load() > 1 })
+		must.Eventually(t, "both calls", func() bool { return m.puts.Load() > 0 && m.gets.Load() > 1 })
 		for range 2 {
 			if err := c.Close(); err != nil {
 				t.Error(err)

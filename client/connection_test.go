@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -145,7 +146,7 @@ func TestConnectTimeoutWithReachableMember(t *testing.T) {
 			_, err := c.Get(within(t, 30*time.Second), "k")
 			done <- err
 		}()
-		waitFor(t, "a few rounds", func() bool { return m.gets.Load() > 5 })
+		must.Eventually(t, "a few rounds", func() bool { return m.gets.Load() > 5 })
 		m.script(func(m *member) { m.get = nil })
 		if err := <-done; err != nil {
 			t.Errorf("get: %v", err)

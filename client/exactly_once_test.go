@@ -14,6 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -296,10 +298,10 @@ func TestFirstWriteOfNewSession(t *testing.T) {
 // has forgotten the session would take it for a new one, and execute the put again.
 func TestRetryDoesNotPassForANewSession(t *testing.T) {
 	t.Parallel()
-	onKVAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnKVAPI(t, func(t *testing.T, w *worldtest.World) {
 		var c *client.Client
 		var opened []uint64
-		c = w.dialWithAnswers(func(req any) error {
+		c = w.DialWithAnswers(func(req any) error {
 			put, ok := req.(*kvv1.PutRequest)
 			if !ok {
 				return nil
@@ -308,10 +310,10 @@ func TestRetryDoesNotPassForANewSession(t *testing.T) {
 			if len(opened) > 1 {
 				return nil
 			}
-			mustGet(c.Get(t.Context(), "k"))
+			must.Get(c.Get(t.Context(), "k"))
 			return kverr.ErrLostLeadership
 		})
-		mustGet(c.Put(t.Context(), "k", nil))
+		must.Get(c.Put(t.Context(), "k", nil))
 		if len(opened) != 2 || opened[0] != opened[1] {
 			t.Errorf("both attempts must name the index at which their session was opened, but name %v", opened)
 		}

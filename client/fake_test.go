@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"kv/client"
+	"kv/client/internal/worldtest"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -233,19 +233,8 @@ func table(ms ...*member) *kvv1.MembersResponse {
 	return r
 }
 
-func newClient(t testing.TB, addresses []string, opts ...client.Option) *client.Client {
-	t.Helper()
-	c, err := client.Dial(addresses, append([]client.Option{client.WithDialOptions(testsched.DialOption(t))}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return c
-}
+// newClient has a short name, because most tests call it.
+var newClient = worldtest.NewClient
 
 // deadAddress returns an address without a listener.
 func deadAddress(t *testing.T) string {
@@ -263,21 +252,6 @@ func within(t *testing.T, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// waitFor waits for a condition with a deadline.
-func waitFor(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(10 * time.Second)
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("still waiting for %s", what)
-		}
-	}
 }
 
 // Stream answers each call as if it had come by itself, on a goroutine of its own.
@@ -357,4 +331,10 @@ func through[Req, Resp proto.Message](ctx context.Context, m *member, req Req, d
 	got, err := m.unary(ctx, req, nil, func(ctx context.Context, _ any) (any, error) { return do(ctx, req) })
 	resp, _ := got.(Resp)
 	return resp, err
+}
+
+func ended() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
 }

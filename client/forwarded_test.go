@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 )
 
 // A client reaches only one member, through a forwarded port. It knows which member that is, whoever leads.
 func TestForwardedPort(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
-		if w.etcd { // a member of etcd puts its own ID into each header
+	worldtest.OnBothAPIs(t, 3, nil, func(t *testing.T, w *worldtest.World) {
+		if w.Etcd { // a member of etcd puts its own ID into each header
 			return
 		}
 		const port = "127.0.0.1:1"
@@ -29,14 +31,14 @@ func TestForwardedPort(t *testing.T) {
 		}))
 		for _, leader := range []string{"n1", "n3", "n2", "n1"} {
 			if w.Leader() != leader {
-				mustGet(w.other.TransferLeadership(ctx, leader))
+				must.Get(w.Other.TransferLeadership(ctx, leader))
 			}
 			time.Sleep(time.Second) // n2 hears of the leader
-			mustGet(c.Put(ctx, "k", nil))
+			must.Get(c.Put(ctx, "k", nil))
 			clone := c.Clone()
 			defer clone.Close()
 			for _, c := range []*client.Client{c, clone} {
-				mustGet(c.Members(ctx))
+				must.Get(c.Members(ctx))
 				_, err := c.Status(ctx, "n2")
 				if err != nil {
 					t.Errorf("%s leads: status of n2: %v", leader, err)
@@ -70,8 +72,8 @@ func TestForwardedPort(t *testing.T) {
 // A load balancer connects a client to a follower, and its clone to the leader.
 func TestLoadBalancerChoosesLeader(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
-		if w.etcd {
+	worldtest.OnBothAPIs(t, 3, nil, func(t *testing.T, w *worldtest.World) {
+		if w.Etcd {
 			return
 		}
 		const balancer = "127.0.0.1:1"
@@ -84,9 +86,9 @@ func TestLoadBalancerChoosesLeader(t *testing.T) {
 			return testsched.TCP(t).Dial(ctx, w.Addresses()[chosen.Load()], 0)
 		}))
 		if w.Leader() != "n1" {
-			mustGet(w.other.TransferLeadership(t.Context(), "n1"))
+			must.Get(w.Other.TransferLeadership(t.Context(), "n1"))
 		}
-		mustGet(c.Put(t.Context(), "k", nil))
+		must.Get(c.Put(t.Context(), "k", nil))
 		chosen.Store(0)
 		clone := c.Clone()
 		defer clone.Close()

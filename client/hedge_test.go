@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
@@ -222,20 +224,20 @@ func TestErrorMatchesTheContext(t *testing.T) {
 
 func TestPutOnSlowDisks(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
-		c := w.dial()
-		mustGet(c.Put(t.Context(), "k", nil))
+	worldtest.OnBothAPIs(t, 3, nil, func(t *testing.T, w *worldtest.World) {
+		c := w.Dial()
+		must.Get(c.Put(t.Context(), "k", nil))
 		time.Sleep(time.Second)
 		for _, name := range w.Names() {
-			mustDo(w.Break(fault.Fault{Kind: fault.SlowDisk, Node: name, Delay: 3 * time.Second}))
+			must.Do(w.Break(fault.Fault{Kind: fault.SlowDisk, Node: name, Delay: 3 * time.Second}))
 		}
 		began := time.Now()
 		if _, err := c.Put(t.Context(), "k", nil); err != nil || time.Since(began) < 3*time.Second {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
-		mustGet(w.Heal())
-		mustGet(w.other.Put(t.Context(), "later", nil))
-		if got := mustGet(w.other.Get(t.Context(), "k")); got.KV.Version != 2 {
+		must.Get(w.Heal())
+		must.Get(w.Other.Put(t.Context(), "later", nil))
+		if got := must.Get(w.Other.Get(t.Context(), "k")); got.KV.Version != 2 {
 			t.Errorf("two puts have made %d versions", got.KV.Version)
 		}
 	})

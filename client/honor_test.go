@@ -24,7 +24,9 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/client/internal/worldtest"
 	"kv/internal/pki"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -35,18 +37,18 @@ import (
 // optionCall is a call that takes options of the type O.
 type optionCall[O any] struct {
 	// do returns what a program can see of the call.
-	do func(w *world, c *client.Client, opts ...O) (any, error)
+	do func(w *worldtest.World, c *client.Client, opts ...O) (any, error)
 	// refuses names the options that the call cannot honor.
 	refuses string
 }
 
 // signatures yields the names and types of the exported functions and methods of the packages client and concurrency.
 func signatures(yield func(name, signature string) bool) {
-	for _, file := range append(mustGet(filepath.Glob("*.go")), mustGet(filepath.Glob("concurrency/*.go"))...) {
+	for _, file := range append(must.Get(filepath.Glob("*.go")), must.Get(filepath.Glob("concurrency/*.go"))...) {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
 		}
-		for _, decl := range mustGet(parser.ParseFile(token.NewFileSet(), file, nil, 0)).Decls {
+		for _, decl := range must.Get(parser.ParseFile(token.NewFileSet(), file, nil, 0)).Decls {
 			if f, ok := decl.(*ast.FuncDecl); ok && f.Name.IsExported() {
 				if !yield(f.Name.Name, strings.ReplaceAll(types.ExprString(f.Type), "client.", "")) {
 					return
@@ -82,9 +84,9 @@ func declared(optionType string) (options, calls []string) {
 }
 
 func tryEachOption[O any](
-	w *world, optionType string, options map[string]O, calls map[string]optionCall[O], moot ...string,
+	w *worldtest.World, optionType string, options map[string]O, calls map[string]optionCall[O], moot ...string,
 ) {
-	t, c := w.t, w.dial()
+	t, c := w.T, w.Dial()
 	optionNames, callNames := declared(optionType)
 	if tried := slices.Sorted(maps.Keys(options)); !slices.Equal(tried, optionNames) {
 		t.Fatalf("the test tries the options %v, but the package has %v", tried, optionNames)
@@ -95,7 +97,7 @@ func tryEachOption[O any](
 	for name, call := range calls {
 		see := func(opts ...O) (string, error) {
 			seen, err := call.do(w, c, opts...)
-			return fmt.Sprintf("%s %v", mustGet(json.Marshal(seen)), err), err
+			return fmt.Sprintf("%s %v", must.Get(json.Marshal(seen)), err), err
 		}
 		plain, err := see()
 		if again, _ := see(); again != plain || errors.Is(err, client.ErrInvalid) {
@@ -115,8 +117,8 @@ func tryEachOption[O any](
 }
 
 // nestedOp executes an operation in a nested transaction.
-func nestedOp(w *world, c *client.Client, op client.Op) (client.OpResult, error) {
-	r, err := c.Txn(w.t.Context(), client.Txn{Then: []client.Op{client.OpTxn(client.Txn{Then: []client.Op{op}})}})
+func nestedOp(w *worldtest.World, c *client.Client, op client.Op) (client.OpResult, error) {
+	r, err := c.Txn(w.T.Context(), client.Txn{Then: []client.Op{client.OpTxn(client.Txn{Then: []client.Op{op}})}})
 	if err != nil {
 		return client.OpResult{}, err
 	}
@@ -125,18 +127,18 @@ func nestedOp(w *world, c *client.Client, op client.Op) (client.OpResult, error)
 
 func TestEachWriteOptionIsHonoredOrRefused(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		type option = client.WriteOption
 		ctx, all := t.Context(), client.Prefix("")
-		first, second := mustGet(w.other.Grant(ctx, time.Hour)).ID, mustGet(w.other.Grant(ctx, time.Hour)).ID
+		first, second := must.Get(w.Other.Grant(ctx, time.Hour)).ID, must.Get(w.Other.Grant(ctx, time.Hour)).ID
 		// writes shows whether a write has returned the previous key, and what has become of the key.
 		writes := func(refuses string, write func(*client.Client, ...option) (bool, error)) optionCall[option] {
 			return optionCall[option]{refuses: refuses, do: func(
-				w *world, c *client.Client, opts ...option,
+				w *worldtest.World, c *client.Client, opts ...option,
 			) (any, error) {
-				before := mustGet(w.other.Put(ctx, "k", []byte("old"), client.WithLease(first)))
+				before := must.Get(w.Other.Put(ctx, "k", []byte("old"), client.WithLease(first)))
 				hasPrev, err := write(c, opts...)
-				after := mustGet(w.other.Get(ctx, "k"))
+				after := must.Get(w.Other.Get(ctx, "k"))
 				if err != nil && after.Revision != before.Revision {
 					t.Errorf("a call has written, although it fails with %v", err)
 				}
@@ -152,7 +154,7 @@ func TestEachWriteOptionIsHonoredOrRefused(t *testing.T) {
 				return r.Prev != nil || len(r.Prevs) > 0, err
 			})
 		}
-		original := mustGet(w.other.Put(ctx, "k", []byte("original"))).Revision
+		original := must.Get(w.Other.Put(ctx, "k", []byte("original"))).Revision
 		const ofPut = "WithLease WithTTL KeepValue KeepLease"
 		tryEachOption(w, "WriteOption", map[string]option{
 			"IfRevision": client.IfRevision(999), "IfAbsent": client.IfAbsent(), "Prev": client.Prev(),
@@ -183,22 +185,22 @@ func TestEachWriteOptionIsHonoredOrRefused(t *testing.T) {
 
 func itemsOf[T any](results iter.Seq2[T, error]) (items []T) {
 	for item, err := range results {
-		items = append(items, mustGet(item, err))
+		items = append(items, must.Get(item, err))
 	}
 	return items
 }
 
 func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		type option = client.ReadOption
 		ctx := t.Context()
 		for i, key := range []string{"a", "b", "a"} { // at the revisions 2 to 4
-			mustGet(w.other.Put(ctx, key, fmt.Append(nil, i)))
+			must.Get(w.Other.Put(ctx, key, fmt.Append(nil, i)))
 		}
-		lease := mustGet(w.other.Grant(ctx, time.Hour)).ID
+		lease := must.Get(w.Other.Grant(ctx, time.Hour)).ID
 		for l := (client.Lease{}); l.Remaining == l.TTL; time.Sleep(time.Millisecond) {
-			l = mustGet(w.other.LeaseInfo(ctx, lease))
+			l = must.Get(w.Other.LeaseInfo(ctx, lease))
 		}
 		const ofChanges = "After By WithGaps WithScopes "
 		const ofOrder = "WithCount ModifiedBetween CreatedBetween Reverse Sorted Within "
@@ -212,7 +214,7 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 		now := time.Now()
 		// No folder has lost a change, no key is outside the range, and the only member is the leader.
 		moot := []string{"RangeHistory WithGaps", "RangeHistory WithScopes", "Differences Stale"}
-		if w.etcd { // which lacks these calls
+		if w.Etcd { // which lacks these calls
 			moot = append(moot, "RangeHistory After", "RangeHistory By", "RangeHistory Limit", "RangeHistory KeysOnly",
 				"RangeHistory Stale", "RangeHistory At", "DifferencesOf CountOnly",
 				"RevisionAt Stale", "RevisionAgo Stale", "RangeHistory AtRevision")
@@ -226,11 +228,13 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 			"After": client.After(3), "By": client.By("ann"), "WithGaps": client.WithGaps(),
 			"WithScopes": client.WithScopes(),
 		}, map[string]optionCall[option]{
-			"Get": {refuses: ofList + "Limit", do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+			"Get": {refuses: ofList + "Limit", do: func(
+				_ *worldtest.World, c *client.Client, opts ...option,
+			) (any, error) {
 				r, err := c.Get(ctx, "a", opts...)
 				return []any{r.KV, r.Freshness}, err
 			}},
-			"List": {refuses: ofChanges, do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+			"List": {refuses: ofChanges, do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 				l, err := c.List(ctx, "", opts...)
 				if err != nil {
 					return nil, err
@@ -239,13 +243,13 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 			}},
 			"OpList": {
 				refuses: ofChanges + "Stale At Within",
-				do: func(w *world, c *client.Client, opts ...option) (any, error) {
+				do: func(w *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					return nestedOp(w, c, client.OpList(client.Range{}, opts...))
 				},
 			},
 			"RangeHistory": {
 				refuses: ofOrder + "CountOnly",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					h, err := c.RangeHistory(ctx, client.Range{}, opts...)
 					if err != nil {
 						return nil, err
@@ -255,31 +259,31 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 			},
 			"RevisionAt": {
 				refuses: ofList + "AtRevision Limit",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					return c.RevisionAt(ctx, now, opts...)
 				},
 			},
 			"RevisionAgo": {
 				refuses: ofList + "AtRevision Limit",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					return c.RevisionAgo(ctx, 0, opts...)
 				},
 			},
 			"Differences": {
 				refuses: ofOrder + "AtRevision After WithGaps WithScopes Limit KeysOnly CountOnly",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					return differences(c.Differences(ctx, client.Range{}, 2, opts...))
 				},
 			},
 			"DifferencesOf": {
 				refuses: ofOrder + ofChanges + "Stale At AtRevision Limit KeysOnly",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					return differences(c.DifferencesOf(ctx, 3, opts...))
 				},
 			},
 			"History": {
 				refuses: ofList + "AtRevision",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					h, err := c.History(ctx, "a", opts...)
 					if err != nil {
 						return nil, err
@@ -289,14 +293,14 @@ func TestEachReadOptionIsHonoredOrRefused(t *testing.T) {
 			},
 			"TimeToLive": {
 				refuses: ofList + "AtRevision Limit",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					l, err := c.TimeToLive(ctx, lease, opts...)
 					return l.Remaining == l.TTL, err
 				},
 			},
 			"BackupState": {
 				refuses: ofList + "Stale AtRevision Limit",
-				do: func(_ *world, c *client.Client, opts ...option) (any, error) {
+				do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
 					h, _, err := c.BackupState(ctx, opts...)
 					return h.Revision, err
 				},
@@ -318,10 +322,10 @@ func (s spiedStream) SendMsg(req any) error {
 
 func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		type option = client.WatchOption
 		var stale atomic.Bool // with a leader, only the request shows it
-		c := w.dial(client.WithDialOptions(grpc.WithStreamInterceptor(func(
+		c := w.Dial(client.WithDialOptions(grpc.WithStreamInterceptor(func(
 			ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer,
 			opts ...grpc.CallOption,
 		) (grpc.ClientStream, error) {
@@ -337,8 +341,8 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			mustGet(w.other.Put(t.Context(), "k", []byte("v")))
-			mustGet(w.other.Delete(t.Context(), "k"))
+			must.Get(w.Other.Put(t.Context(), "k", []byte("v")))
+			must.Get(w.Other.Delete(t.Context(), "k"))
 			time.AfterFunc(time.Second, watch.Close)
 			seen := []any{stale.Load()}
 			for _, changes := range itemsOf(watch.All()) {
@@ -358,10 +362,10 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 			"WatchStale": client.WatchStale(), "WatchAt": client.WatchAt("n9"), "AvoidLag": client.AvoidLag(),
 			"OnAttempt": client.OnAttempt(func(error) { attempts.Add(1) }),
 		}, map[string]optionCall[option]{
-			"Watch": {do: func(_ *world, _ *client.Client, opts ...option) (any, error) {
+			"Watch": {do: func(_ *worldtest.World, _ *client.Client, opts ...option) (any, error) {
 				return follow(c.Watch(t.Context(), client.Range{}, opts...))
 			}},
-			"WatchKey": {do: func(_ *world, _ *client.Client, opts ...option) (any, error) {
+			"WatchKey": {do: func(_ *worldtest.World, _ *client.Client, opts ...option) (any, error) {
 				return follow(c.WatchKey(t.Context(), "k", opts...))
 			}},
 		}, "Watch AvoidLag", "WatchKey AvoidLag") // no member lags here; see TestCopyIsCurrentOrSaysSo
@@ -370,14 +374,14 @@ func TestEachWatchOptionIsHonoredOrRefused(t *testing.T) {
 
 func TestEachSessionOptionIsHonoredOrRefused(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		type option = concurrency.SessionOption
-		lease := mustGet(w.other.Grant(t.Context(), time.Hour)).ID
+		lease := must.Get(w.Other.Grant(t.Context(), time.Hour)).ID
 		tryEachOption(w, "SessionOption", map[string]option{
 			"WithExistingLease": concurrency.WithExistingLease(lease),
 		}, map[string]optionCall[option]{
-			"NewSession": {do: func(_ *world, c *client.Client, opts ...option) (any, error) {
-				s := mustGet(concurrency.NewSession(t.Context(), c, time.Hour, opts...))
+			"NewSession": {do: func(_ *worldtest.World, c *client.Client, opts ...option) (any, error) {
+				s := must.Get(concurrency.NewSession(t.Context(), c, time.Hour, opts...))
 				return s.Lease() == lease, s.Close(t.Context())
 			}},
 		})
@@ -394,7 +398,7 @@ func (f *flagWriter) Write(data []byte) (int, error) {
 
 func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 	t.Parallel()
-	onKVAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnKVAPI(t, func(t *testing.T, w *worldtest.World) {
 		type option = client.Option
 		var logged flagWriter
 		var unary, dialed atomic.Bool
@@ -405,12 +409,12 @@ func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 			unary.CompareAndSwap(false, method == kvv1.KV_Put_FullMethodName)
 			return next(ctx, method, req, resp, cc, opts...)
 		}))
-		asEtcd := client.WithDialOptions(grpc.WithPerRPCCredentials(noKVServices{}))
+		asEtcd := client.WithDialOptions(grpc.WithPerRPCCredentials(worldtest.NoKVServices{}))
 		dead := []string{deadAddress(t)}
 		// connects makes a call at a member, at a member that pretends to be etcd, and at an address without one.
 		connects := func(refuses string, call func([]string, []option, ...option) error) optionCall[option] {
 			return optionCall[option]{refuses: refuses, do: func(
-				w *world, _ *client.Client, opts ...option,
+				w *worldtest.World, _ *client.Client, opts ...option,
 			) (any, error) {
 				logged.Store(false)
 				unary.Store(false)
@@ -457,7 +461,7 @@ func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 				return put(client.Dial(addresses, append(base, opts...)...))
 			}),
 			"Clone": connects("WithCredentials", func(addresses []string, base []option, opts ...option) error {
-				original := mustGet(client.Dial(addresses, base...))
+				original := must.Get(client.Dial(addresses, base...))
 				defer original.Close()
 				return put(original.Clone(opts...), nil)
 			}),
@@ -472,9 +476,9 @@ func TestEachClientOptionIsHonoredOrRefused(t *testing.T) {
 
 func TestSenselessOptionsAndFieldsAreRefused(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c, keys := t.Context(), w.dial(), new(client.Prefix("k"))
-		before := mustGet(c.Put(ctx, "k", []byte("10"), client.WithLease(0), client.Via(""))).Revision
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c, keys := t.Context(), w.Dial(), new(client.Prefix("k"))
+		before := must.Get(c.Put(ctx, "k", []byte("10"), client.WithLease(0), client.Via(""))).Revision
 		put := func(opts ...client.WriteOption) error { return errorOf(c.Put(ctx, "k", nil, opts...)) }
 		list := func(opts ...client.ReadOption) error { return closed(c.List(ctx, "", opts...)) }
 		op := func(op client.Op) error { return errorOf(nestedOp(w, c, op)) }
@@ -514,7 +518,7 @@ func TestSenselessOptionsAndFieldsAreRefused(t *testing.T) {
 			}
 		}
 		none := []client.ReadOption{client.Limit(0), client.AtRevision(0), client.At("")}
-		if after := mustGet(c.Get(ctx, "k", none...)).Revision; after != before {
+		if after := must.Get(c.Get(ctx, "k", none...)).Revision; after != before {
 			t.Errorf("the revision has changed from %d to %d", before, after)
 		}
 	})
@@ -522,8 +526,8 @@ func TestSenselessOptionsAndFieldsAreRefused(t *testing.T) {
 
 func TestAllCallsOfAnInvalidCloneFail(t *testing.T) {
 	t.Parallel()
-	onKVAPI(t, func(t *testing.T, w *world) {
-		invalid := w.dial().Clone(client.WithCredentials(filepath.Join(t.TempDir(), "missing.pem")))
+	worldtest.OnKVAPI(t, func(t *testing.T, w *worldtest.World) {
+		invalid := w.Dial().Clone(client.WithCredentials(filepath.Join(t.TempDir(), "missing.pem")))
 		defer invalid.Close()
 		clone := invalid.Clone()
 		defer clone.Close()

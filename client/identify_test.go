@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
@@ -119,7 +120,7 @@ func TestOtherClusterAnswersLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	newMemberAt(t, "n2", late)
-	waitFor(t, "the error", func() bool {
+	must.Eventually(t, "the error", func() bool {
 		_, err := c.Get(ctx, "k")
 		return errors.Is(err, client.ErrClusterMismatch) && strings.Contains(err.Error(), late+" to c")
 	})

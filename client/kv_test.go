@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/internal/test/must"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -68,9 +69,9 @@ func TestWriteOptions(t *testing.T) {
 		t.Error(err)
 	}
 	wantRequest(t, req(), &kvv1.PutRequest{Key: []byte("k"), IfModRevision: proto.Uint64(0), Lease: 7})
-	mustGet(c.Put(ctx, "k", []byte("v"), client.KeepLease()))
+	must.Get(c.Put(ctx, "k", []byte("v"), client.KeepLease()))
 	wantRequest(t, req(), &kvv1.PutRequest{Key: []byte("k"), Value: []byte("v"), KeepLease: true})
-	mustGet(c.Put(ctx, "k", nil, client.KeepValue()))
+	must.Get(c.Put(ctx, "k", nil, client.KeepValue()))
 	wantRequest(t, req(), &kvv1.PutRequest{Key: []byte("k"), KeepValue: true})
 
 	req = last(m, &kvv1.DeleteResponse{Header: m.header(), Deleted: 1, Prev: prev})
@@ -254,7 +255,7 @@ func TestReadOptions(t *testing.T) {
 		wantRequest(t, m.listed, &kvv1.ListRequest{Range: &kvv1.Range{From: []byte("a"), To: []byte("b")}, CountOnly: true, Reverse: true, Revision: 3,
 			SortBy: kvv1.SortBy_SORT_BY_VERSION, Consistency: kvv1.Consistency_CONSISTENCY_LINEARIZABLE})
 	})
-	mustGet(c.List(ctx, "a", client.ModifiedBetween(1, 2), client.CreatedBetween(3, 4), client.WithCount())).Close()
+	must.Get(c.List(ctx, "a", client.ModifiedBetween(1, 2), client.CreatedBetween(3, 4), client.WithCount())).Close()
 	m.script(func(m *member) {
 		wantRequest(t, m.listed, &kvv1.ListRequest{
 			Range: client.Prefix("a").Proto(), Count: true,

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -134,7 +135,7 @@ func TestListingWithADeadlineWaitsForASlowPage(t *testing.T) {
 			}
 		})
 		c := newClient(t, []string{m.address}, client.WithTimeout(time.Second))
-		l := mustGet(c.List(within(t, time.Minute), "", client.Sorted(client.SortByValue)))
+		l := must.Get(c.List(within(t, time.Minute), "", client.Sorted(client.SortByValue)))
 		if keys, err := listed(l, func(int) {}); len(keys) != 2 || err != nil {
 			t.Errorf("%v: %v", keys, err)
 		}

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -43,12 +45,12 @@ const listedKeys, listedSize = 1000, 6 << 10
 
 func TestListingGoesOn(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		c, ctx := w.dial(), t.Context()
-		all := w.fill("k/", listedKeys, listedSize)
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		c, ctx := w.Dial(), t.Context()
+		all := w.Fill("k/", listedKeys, listedSize)
 		for cause, interrupt := range map[string]func(){
 			"slow receiver": func() { time.Sleep(70 * time.Second) },
-			"restart":       func() { mustDo(w.Kill(ctx, "n1")); mustDo(w.Start(ctx, "n1")) },
+			"restart":       func() { must.Do(w.Kill(ctx, "n1")); must.Do(w.Start(ctx, "n1")) },
 		} {
 			for name, tt := range map[string]struct {
 				opts []client.ReadOption
@@ -60,12 +62,12 @@ func TestListingGoesOn(t *testing.T) {
 				"limit":    {[]client.ReadOption{client.Limit(listedKeys), client.Stale()}, all, false},
 				"member":   {[]client.ReadOption{client.Limit(950), client.At(w.Addresses()[0])}, all[:950], true},
 			} {
-				mustGet(w.other.Delete(ctx, "k/00800+"))
-				mustGet(c.Get(ctx, "k"))
-				l := mustGet(c.List(ctx, "k/", tt.opts...))
+				must.Get(w.Other.Delete(ctx, "k/00800+"))
+				must.Get(c.Get(ctx, "k"))
+				l := must.Get(c.List(ctx, "k/", tt.opts...))
 				keys, err := listed(l, func(n int) {
 					if n == 1 {
-						mustGet(w.other.Put(ctx, "k/00800+", nil)) // at a later revision than that of the listing
+						must.Get(w.Other.Put(ctx, "k/00800+", nil)) // at a later revision than that of the listing
 						interrupt()
 					}
 				})
@@ -81,19 +83,19 @@ func TestListingGoesOn(t *testing.T) {
 // etcd's API, the keys need more than one request.
 func TestListingSkipsNoKeyWhereItGoesOn(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		var want []string
 		var puts []client.Op
 		for i := range 100 {
 			want = append(want, "k"+strings.Repeat("\x00", i))
 			puts = append(puts, client.OpPut(want[i], nil))
 		}
-		mustGet(w.other.Txn(t.Context(), client.Txn{Then: puts}))
+		must.Get(w.Other.Txn(t.Context(), client.Txn{Then: puts}))
 		var options []client.Option
-		if !w.etcd {
+		if !w.Etcd {
 			options = append(options, client.WithDialOptions(grpc.WithStreamInterceptor(breakLists)))
 		}
-		got, err := listed(mustGet(w.dial(options...).List(t.Context(), "k")), func(int) {})
+		got, err := listed(must.Get(w.Dial(options...).List(t.Context(), "k")), func(int) {})
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("a listing must have each key once, but has %d of %d: %v", len(got), len(want), err)
 		}
@@ -127,13 +129,13 @@ func (s *breakingList) RecvMsg(m any) error {
 
 func TestListingThatCannotGoOn(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		c, ctx := w.dial(), t.Context()
-		w.fill("k/", listedKeys, listedSize)
-		keys, err := listed(mustGet(c.List(ctx, "k/")), func(n int) {
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		c, ctx := w.Dial(), t.Context()
+		w.Fill("k/", listedKeys, listedSize)
+		keys, err := listed(must.Get(c.List(ctx, "k/")), func(n int) {
 			if n == 1 {
-				mustGet(w.other.Put(ctx, "a", nil))
-				mustGet(w.other.Compact(ctx, mustGet(w.other.Put(ctx, "a", nil)).Revision))
+				must.Get(w.Other.Put(ctx, "a", nil))
+				must.Get(w.Other.Compact(ctx, must.Get(w.Other.Put(ctx, "a", nil)).Revision))
 				time.Sleep(70 * time.Second)
 			}
 		})
@@ -150,7 +152,7 @@ func TestListingEndsWithItsCluster(t *testing.T) {
 		m := newMember(t, "n1")
 		m.script(func(m *member) { m.list = pages(m, 1, client.ErrShutdown) })
 		c := newClient(t, []string{m.address})
-		keys, err := listed(mustGet(c.List(t.Context(), "")), func(int) {
+		keys, err := listed(must.Get(c.List(t.Context(), "")), func(int) {
 			m.stop()
 			successor := newMemberAt(t, "n1", m.address)
 			successor.script(func(m *member) { m.cluster, m.list = "new", pages(m, 1, nil) })
@@ -168,7 +170,7 @@ func TestStaleListingGoesOnAtAMemberThatIsBehind(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "n1")
 		m.script(func(m *member) { m.list = pages(m, 1, client.ErrShutdown) })
-		l := mustGet(newClient(t, []string{m.address}).List(t.Context(), "", client.Stale()))
+		l := must.Get(newClient(t, []string{m.address}).List(t.Context(), "", client.Stale()))
 		m.script(func(m *member) {
 			m.list = func(stream kvv1.KV_ListServer) error {
 				var asked kvv1.Consistency
@@ -190,7 +192,7 @@ func TestListingAtAMemberWaitsForItsRestart(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "n1")
 		m.script(func(m *member) { m.list = pages(m, 1, client.ErrShutdown) })
-		l := mustGet(newClient(t, []string{m.address}).List(t.Context(), "", client.At(m.address)))
+		l := must.Get(newClient(t, []string{m.address}).List(t.Context(), "", client.At(m.address)))
 		m.stop()
 		ended := make(chan error, 1)
 		go func() { ended <- errorOf(listed(l, func(int) {})) }()
@@ -208,21 +210,21 @@ func TestListingAtAMemberWaitsForItsRestart(t *testing.T) {
 
 func TestHistoryGoesOn(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		c, ctx := w.dial(), t.Context()
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		c, ctx := w.Dial(), t.Context()
 		var want []uint64
 		for range 60 {
-			want = append(want, mustGet(w.other.Put(ctx, "k", make([]byte, 100<<10))).Revision)
+			want = append(want, must.Get(w.Other.Put(ctx, "k", make([]byte, 100<<10))).Revision)
 		}
 		slices.Reverse(want)
-		h := mustGet(c.History(ctx, "k", client.Limit(55)))
+		h := must.Get(c.History(ctx, "k", client.Limit(55)))
 		var got []uint64
 		for change, err := range h.All() {
-			got = append(got, mustGet(change, err).KV.ModRevision)
+			got = append(got, must.Get(change, err).KV.ModRevision)
 			if len(got) == 1 {
-				mustGet(w.other.Put(ctx, "k", nil))
-				mustDo(w.Kill(ctx, "n1"))
-				mustDo(w.Start(ctx, "n1"))
+				must.Get(w.Other.Put(ctx, "k", nil))
+				must.Do(w.Kill(ctx, "n1"))
+				must.Do(w.Start(ctx, "n1"))
 			}
 		}
 		if !slices.Equal(got, want[:55]) || !h.More() {
@@ -242,7 +244,7 @@ func TestListingWithoutProgressEnds(t *testing.T) {
 				return cmp.Or[error](stream.Send(empty), client.ErrShutdown)
 			}
 		})
-		_, err := listed(mustGet(newClient(t, []string{m.address}).List(t.Context(), "")), func(int) {})
+		_, err := listed(must.Get(newClient(t, []string{m.address}).List(t.Context(), "")), func(int) {})
 		if !errors.Is(err, client.ErrShutdown) {
 			t.Error(err)
 		}
@@ -272,7 +274,7 @@ func TestInterruptedHistorySkipsNoChange(t *testing.T) {
 				}
 			})
 			var last error
-			for _, err := range mustGet(newClient(t, []string{m.address}).History(t.Context(), "k")).All() {
+			for _, err := range must.Get(newClient(t, []string{m.address}).History(t.Context(), "k")).All() {
 				last = err
 			}
 			if !errors.Is(last, want) {
@@ -285,12 +287,12 @@ func TestInterruptedHistorySkipsNoChange(t *testing.T) {
 // Without an error, a program would take the second iteration for a complete result.
 func TestSecondIterationYieldsAnError(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		c, ctx := w.dial(), t.Context()
-		mustGet(c.Put(ctx, "k", nil))
-		expectOneIteration(t, mustGet(c.List(ctx, "k")).All)
-		if !w.etcd {
-			expectOneIteration(t, mustGet(c.History(ctx, "k")).All)
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		c, ctx := w.Dial(), t.Context()
+		must.Get(c.Put(ctx, "k", nil))
+		expectOneIteration(t, must.Get(c.List(ctx, "k")).All)
+		if !w.Etcd {
+			expectOneIteration(t, must.Get(c.History(ctx, "k")).All)
 		}
 	})
 }

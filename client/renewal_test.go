@@ -11,6 +11,8 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -54,15 +56,15 @@ func TestRenewalsShareMessages(t *testing.T) {
 func TestRenewalsOfLiveAndEndedLeases(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		w, ctx := newWorld(t, 3, nil, false), t.Context()
+		w, ctx := worldtest.New(t, 3, nil, false), t.Context()
 		const leases, port = 30, "127.0.0.1:1"
 		ttlOf := func(id client.LeaseID) time.Duration { return time.Duration(id) * time.Minute }
 		for id := client.LeaseID(1); id <= leases; id++ {
 			switch id % 3 {
 			case 0:
-				mustGet(w.other.GrantID(ctx, id, ttlOf(id)))
+				must.Get(w.Other.GrantID(ctx, id, ttlOf(id)))
 			case 1:
-				mustGet(w.other.GrantID(ctx, id, 100*time.Millisecond))
+				must.Get(w.Other.GrantID(ctx, id, 100*time.Millisecond))
 			}
 		}
 		atN2 := newClient(t, []string{port}, withDialer(func(ctx context.Context, address string) (net.Conn, error) {
@@ -73,7 +75,7 @@ func TestRenewalsOfLiveAndEndedLeases(t *testing.T) {
 		}))
 		for _, leader := range []string{"n1", "n2", "n3"} {
 			if w.Leader() != leader {
-				mustGet(w.other.TransferLeadership(ctx, leader))
+				must.Get(w.Other.TransferLeadership(ctx, leader))
 			}
 			time.Sleep(10 * time.Second) // the short leases end, and the others get checkpoints
 			var calls sync.WaitGroup
@@ -86,7 +88,7 @@ func TestRenewalsOfLiveAndEndedLeases(t *testing.T) {
 						}
 						return
 					}
-					lease, _ := w.other.TimeToLive(ctx, id)
+					lease, _ := w.Other.TimeToLive(ctx, id)
 					if err != nil || kept.TTL != ttlOf(id) || lease.Remaining < ttlOf(id)-5*time.Second {
 						t.Errorf("%s leads: the renewal of %+v: %+v, %v", leader, lease, kept, err)
 					}
@@ -107,17 +109,17 @@ func (u uplink) Write(data []byte) (int, error) {
 
 func TestRenewalsPassQueuedWrites(t *testing.T) {
 	t.Parallel()
-	onKVAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnKVAPI(t, func(t *testing.T, w *worldtest.World) {
 		ctx := within(t, time.Minute)
-		c := w.dial(withDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		c := w.Dial(withDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := testsched.TCP(t).Dial(ctx, address, 0)
 			return uplink{conn}, err
 		}))
-		session := mustGet(concurrency.NewSession(ctx, c, 2*time.Second))
+		session := must.Get(concurrency.NewSession(ctx, c, 2*time.Second))
 		defer session.Close(ctx)
 		var puts sync.WaitGroup
 		for i := range 60 { // they need 6 s
-			puts.Go(func() { mustGet(c.Put(ctx, fmt.Sprint(i), make([]byte, 100_000))) })
+			puts.Go(func() { must.Get(c.Put(ctx, fmt.Sprint(i), make([]byte, 100_000))) })
 		}
 		puts.Wait()
 		if err := session.Err(); err != nil {

@@ -13,20 +13,22 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
 func TestRevertTakesWhatHistoryLists(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		put := func(key, value string) uint64 { return mustGet(c.Put(ctx, key, []byte(value))).Revision }
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		put := func(key, value string) uint64 { return must.Get(c.Put(ctx, key, []byte(value))).Revision }
 		red, blue, deleted, later := put("color", "red"), put("color", "blue"), put("gone", "1"), put("other", "1")
 		put("other", "2")
-		mustGet(c.Compact(ctx, put("other", "3")))
+		must.Get(c.Compact(ctx, put("other", "3")))
 		put("color", "oops")
-		mustGet(c.Delete(ctx, "gone"))
+		must.Get(c.Delete(ctx, "gone"))
 
 		// Nothing shows what the key was at these revisions.
 		for key, revisions := range map[string][]uint64{"color": {red, later}, "gone": {blue, later}, "none": {blue}} {
@@ -47,7 +49,7 @@ func TestRevertTakesWhatHistoryLists(t *testing.T) {
 			if err != nil {
 				t.Fatalf("revert %s: %v", want.Key, err)
 			}
-			now := mustGet(c.Get(ctx, want.Key)).KV
+			now := must.Get(c.Get(ctx, want.Key)).KV
 			if !bytes.Equal(now.Value, want.Value) || now.ModRevision != r.Revision || r.KV.Version != want.Version {
 				t.Errorf("revert %s: the answer is %+v, and the key is %+v", want.Key, r.KV, now)
 			}
@@ -58,12 +60,12 @@ func TestRevertTakesWhatHistoryLists(t *testing.T) {
 // The history is compacted again while Revert looks for the version that the revision wrote. That version had a lease.
 func TestRevertOutlastsCompactionsAndKeepsLease(t *testing.T) {
 	t.Parallel()
-	onKVAPI(t, func(t *testing.T, w *world) {
+	worldtest.OnKVAPI(t, func(t *testing.T, w *worldtest.World) {
 		ctx := t.Context()
-		blue := mustGet(w.other.Put(ctx, "color", []byte("blue"), client.WithTTL(time.Hour)))
+		blue := must.Get(w.Other.Put(ctx, "color", []byte("blue"), client.WithTTL(time.Hour)))
 		compact := func() {
-			mustGet(w.other.Put(ctx, "other", nil))
-			mustGet(w.other.Compact(ctx, mustGet(w.other.Put(ctx, "other", nil)).Revision))
+			must.Get(w.Other.Put(ctx, "other", nil))
+			must.Get(w.Other.Compact(ctx, must.Get(w.Other.Put(ctx, "other", nil)).Revision))
 		}
 		compact()
 		gets := 0
@@ -79,7 +81,7 @@ func TestRevertOutlastsCompactionsAndKeepsLease(t *testing.T) {
 			}
 			return invoke(ctx, method, req, resp, cc, opts...)
 		}
-		c := w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(compactBeforeGet)))
+		c := w.Dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(compactBeforeGet)))
 		r, err := c.Revert(ctx, "color", blue.Revision)
 		if err != nil || string(r.KV.Value) != "blue" || r.KV.Lease != blue.Lease {
 			t.Errorf("the key must be blue and have its lease, but is %+v: %v", r.KV, err)
@@ -89,28 +91,28 @@ func TestRevertOutlastsCompactionsAndKeepsLease(t *testing.T) {
 
 func TestRevertKeepsExpiryAndLocks(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		lease := mustGet(c.Grant(ctx, time.Hour)).ID
-		old := mustGet(c.Put(ctx, "token", []byte("old"), client.WithLease(lease))).Revision
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
+		lease := must.Get(c.Grant(ctx, time.Hour)).ID
+		old := must.Get(c.Put(ctx, "token", []byte("old"), client.WithLease(lease))).Revision
 		for _, now := range []client.LeaseID{lease, 0} {
-			mustGet(c.Put(ctx, "token", []byte("new"), client.WithLease(now)))
+			must.Get(c.Put(ctx, "token", []byte("new"), client.WithLease(now)))
 			if r, err := c.Revert(ctx, "token", old); err != nil || string(r.KV.Value) != "old" || r.KV.Lease != lease {
 				t.Errorf("over a key with lease %d: %+v, %v", now, r.KV, err)
 			}
 		}
 		lock := fmt.Sprintf("job/%d-1", lease)
-		held := mustGet(c.Put(ctx, lock, nil, client.WithLease(lease))).Revision
+		held := must.Get(c.Put(ctx, lock, nil, client.WithLease(lease))).Revision
 		if _, err := c.Revert(ctx, lock, old); !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("a lock that is held: %v", err)
 		}
-		mustGet(c.Delete(ctx, lock))
+		must.Get(c.Delete(ctx, lock))
 		if _, err := c.Revert(ctx, lock, held); !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("a lock that was released: %v", err)
 		}
-		mustGet(c.Revoke(ctx, lease))
+		must.Get(c.Revoke(ctx, lease))
 		_, err := c.Revert(ctx, "token", old)
-		if !errors.Is(err, client.ErrLeaseNotFound) || mustGet(c.Get(ctx, "token")).KV != nil {
+		if !errors.Is(err, client.ErrLeaseNotFound) || must.Get(c.Get(ctx, "token")).KV != nil {
 			t.Errorf("after the end of the lease: %v", err)
 		}
 	})
@@ -134,20 +136,20 @@ func TestRevertsBesideRivalAndCompaction(t *testing.T) {
 	seed := rand.Uint64()
 	t.Log("seed", seed)
 	testsched.Virtual(t, func(t *testing.T) {
-		w := newWorld(t, 1, nil, false)
-		c, random, rivals := w.dial(), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
+		w := worldtest.New(t, 1, nil, false)
+		c, random, rivals := w.Dial(), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
 		var written sync.Map // the value of k by the revision that wrote it
-		first := mustGet(c.Put(t.Context(), "k", []byte("first"))).Revision
+		first := must.Get(c.Put(t.Context(), "k", []byte("first"))).Revision
 		written.Store(first, "first")
 		repeat(t, func(ctx context.Context) {
 			key, value := []string{"k", "a", "b", "c", "d", "e"}[rivals.IntN(6)], fmt.Sprint(rivals.Uint64())
-			if r, err := w.other.Put(ctx, key, []byte(value)); err == nil && key == "k" {
+			if r, err := w.Other.Put(ctx, key, []byte(value)); err == nil && key == "k" {
 				written.Store(r.Revision, value)
 			}
 		})
 		repeat(t, func(ctx context.Context) {
-			if now, err := w.other.Get(ctx, "k"); err == nil {
-				w.other.Compact(ctx, now.Revision-min(now.Revision-1, 5))
+			if now, err := w.Other.Get(ctx, "k"); err == nil {
+				w.Other.Compact(ctx, now.Revision-min(now.Revision-1, 5))
 			}
 		})
 
@@ -155,7 +157,7 @@ func TestRevertsBesideRivalAndCompaction(t *testing.T) {
 		refused, compacted := 0, 0
 		for len(restored) < 300 {
 			time.Sleep(time.Duration(random.IntN(3000)) * time.Microsecond)
-			now := mustGet(c.Get(t.Context(), "k"))
+			now := must.Get(c.Get(t.Context(), "k"))
 			revision := now.KV.ModRevision
 			if random.IntN(2) == 0 {
 				revision = max(now.Revision-min(now.Revision, random.Uint64N(12)), first)
@@ -166,7 +168,7 @@ func TestRevertsBesideRivalAndCompaction(t *testing.T) {
 				refused++
 				continue
 			}
-			mustDo(err)
+			must.Do(err)
 			if refusal != nil {
 				compacted++
 			}
@@ -195,19 +197,19 @@ func TestRevertsBesideRivalAndCompaction(t *testing.T) {
 
 func TestRevertIfRevision(t *testing.T) {
 	t.Parallel()
-	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
+	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
+		ctx, c := t.Context(), w.Dial()
 		put := func(value string, opts ...client.WriteOption) uint64 {
-			return mustGet(c.Put(ctx, "k", []byte(value), opts...)).Revision
+			return must.Get(c.Put(ctx, "k", []byte(value), opts...)).Revision
 		}
-		lease := client.WithLease(mustGet(c.Grant(ctx, time.Hour)).ID)
+		lease := client.WithLease(must.Get(c.Grant(ctx, time.Hour)).ID)
 		for want, revision := range map[string]uint64{"": 1, "plain": put("plain"), "leased": put("leased", lease)} {
 			seen, later := put("seen"), put("later")
 			_, err := c.Revert(ctx, "k", revision, client.IfRevision(seen))
-			if !errors.Is(err, client.ErrConflict) || mustGet(c.Get(ctx, "k")).Revision != later {
+			if !errors.Is(err, client.ErrConflict) || must.Get(c.Get(ctx, "k")).Revision != later {
 				t.Errorf("a revert to %q after a later write: %v", want, err)
 			}
-			r := mustGet(c.Revert(ctx, "k", revision, client.IfRevision(later)))
+			r := must.Get(c.Revert(ctx, "k", revision, client.IfRevision(later)))
 			if r.Deleted != (want == "") || (r.KV != nil && string(r.KV.Value) != want) {
 				t.Errorf("a revert to %q has left %+v", want, r.KV)
 			}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -41,7 +42,7 @@ func TestCallsShareOneStream(t *testing.T) {
 			})
 		}
 		// Messages whose calls hang do not keep later ones from being sent.
-		waitFor(t, "all calls to arrive", func() bool { return m.puts.Load() == 200 })
+		must.Eventually(t, "all calls to arrive", func() bool { return m.puts.Load() == 200 })
 		if n := m.messages.Load(); n > 100 {
 			t.Errorf("200 concurrent calls took %d messages", n)
 		}

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node/nodetest/slowlink"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
@@ -46,7 +47,7 @@ func newAuthority(t *testing.T) *authority {
 func (a *authority) sign(name string, c *x509.Certificate) (*x509.Certificate, *ecdsa.PrivateKey) {
 	a.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(a.t, err)
+	must.NoError(a.t, err)
 	c.SerialNumber, c.Subject = big.NewInt(time.Now().UnixNano()), pkix.Name{CommonName: name}
 	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	parent, signer := a.cert, a.key
@@ -54,36 +55,29 @@ func (a *authority) sign(name string, c *x509.Certificate) (*x509.Certificate, *
 		parent, signer = c, key
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, parent, &key.PublicKey, signer)
-	must(a.t, err)
+	must.NoError(a.t, err)
 	secret, err := x509.MarshalECPrivateKey(key)
-	must(a.t, err)
+	must.NoError(a.t, err)
 	for file, block := range map[string]*pem.Block{name + ".crt": {Type: "CERTIFICATE", Bytes: der}, name + ".key": {Type: "EC PRIVATE KEY", Bytes: secret}} {
-		must(a.t, os.WriteFile(a.path(file), pem.EncodeToMemory(block), 0o600))
+		must.NoError(a.t, os.WriteFile(a.path(file), pem.EncodeToMemory(block), 0o600))
 	}
 	cert, err := x509.ParseCertificate(der)
-	must(a.t, err)
+	must.NoError(a.t, err)
 	return cert, key
 }
 
 func (a *authority) path(file string) string { return filepath.Join(a.dir, file) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // newTLSMember is a member behind TLS that wants a certificate of its clients.
 func newTLSMember(t *testing.T, a *authority) *member {
 	t.Helper()
 	a.sign("server", &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: []string{"kv.test"}})
 	pair, err := tls.LoadX509KeyPair(a.path("server.crt"), a.path("server.key"))
-	must(t, err)
+	must.NoError(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)
 	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	m := &member{name: "n1", address: l.Addr().String(), cluster: "c", served: make(chan error, 1)}
 	m.server = grpc.NewServer(grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert})))
 	kvv1.RegisterKVServer(m.server, m)
@@ -109,8 +103,8 @@ func testTLSWithAClientCertificate(t *testing.T) {
 		_, err := c.Get(within(t, 30*time.Second), "k")
 		return err
 	}
-	must(t, get(func(*tls.Config) {}))
-	must(t, get(func(cfg *tls.Config) { cfg.ServerName = "kv.test" }))
+	must.NoError(t, get(func(*tls.Config) {}))
+	must.NoError(t, get(func(cfg *tls.Config) { cfg.ServerName = "kv.test" }))
 	for what, c := range map[string]struct {
 		change func(*tls.Config)
 		says   string
@@ -132,19 +126,19 @@ func TestTLSOnASlowLink(t *testing.T) {
 	t.Parallel()
 	a := newAuthority(t)
 	link, err := slowlink.Listen("127.0.0.1:0", newTLSMember(t, a).address, 550*time.Millisecond)
-	must(t, err)
+	must.NoError(t, err)
 	defer link.Close()
 	a.sign("me", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	c := newClient(t, []string{link.Addr()}, client.WithTLS(a.config(t, "me")), client.WithTimeout(time.Minute))
 	_, err = c.Get(t.Context(), "k")
-	must(t, err)
+	must.NoError(t, err)
 }
 
 // config trusts the authority, and has the certificate with that name.
 func (a *authority) config(t *testing.T, name string) *tls.Config {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(a.path(name+".crt"), a.path(name+".key"))
-	must(t, err)
+	must.NoError(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)
 	return &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{pair}}
@@ -177,7 +171,7 @@ func testTLSMismatch(t *testing.T) {
 func TestSecuredNodeAtAFormerAddress(t *testing.T) {
 	t.Parallel()
 	stranger, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	defer stranger.Close()
 	go func() {
 		for c, err := stranger.Accept(); err == nil; c, err = stranger.Accept() {
@@ -207,14 +201,14 @@ func TestTLSFiles(t *testing.T) {
 	a.sign("me", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	good := client.TLSFiles{CA: a.path("ca.crt"), Cert: a.path("me.crt"), Key: a.path("me.key"), ServerName: "kv.test"}
 	cfg, err := good.Load()
-	must(t, err)
+	must.NoError(t, err)
 	onlyOwn := x509.NewCertPool()
 	onlyOwn.AddCert(a.cert)
 	if !cfg.RootCAs.Equal(onlyOwn) || cfg.InsecureSkipVerify {
 		t.Error("a client must trust the CA that it was given, and no other")
 	}
 	_, err = newClient(t, []string{m.address}, client.WithTLS(cfg)).Get(within(t, time.Minute), "k")
-	must(t, err)
+	must.NoError(t, err)
 	for _, files := range []client.TLSFiles{
 		{CA: a.path("none")}, {CA: a.path("me.key")},
 		{Cert: a.path("me.crt")}, {Cert: a.path("me.crt"), Key: a.path("ca.key")},

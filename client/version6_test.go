@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/client"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
@@ -48,7 +50,7 @@ func TestOnlyFlatTransactionsOfVersion6MayBeLarge(t *testing.T) {
 		"above a limit that is set": {tune: limit200, ops: puts(201), refused: true},
 	} {
 		testsched.Virtual(t, func(t *testing.T) {
-			_, err := newWorld(t, 1, c.tune, c.etcd).dial().Txn(t.Context(), client.Txn{Then: c.ops})
+			_, err := worldtest.New(t, 1, c.tune, c.etcd).Dial().Txn(t.Context(), client.Txn{Then: c.ops})
 			if errors.Is(err, client.ErrTooManyOps) != c.refused || (err != nil && !c.refused) {
 				t.Errorf("%s: %v", name, err)
 			}
@@ -62,14 +64,14 @@ func TestRevertCallMakesNoExpiringKeyPermanent(t *testing.T) {
 	for _, version := range []uint32{5, 6} {
 		testsched.Virtual(t, func(t *testing.T) {
 			ctx := t.Context()
-			w := newWorld(t, 1, func(c *node.Config) { c.MaxClusterVersion = version }, false)
-			good := mustGet(w.other.Put(ctx, "k", []byte("good"), client.WithTTL(time.Hour)))
-			mustGet(w.other.Put(ctx, "k", []byte("bad")))
-			conn := mustGet(grpc.NewClient("passthrough:///"+w.Addresses()[0],
+			w := worldtest.New(t, 1, func(c *node.Config) { c.MaxClusterVersion = version }, false)
+			good := must.Get(w.Other.Put(ctx, "k", []byte("good"), client.WithTTL(time.Hour)))
+			must.Get(w.Other.Put(ctx, "k", []byte("bad")))
+			conn := must.Get(grpc.NewClient("passthrough:///"+w.Addresses()[0],
 				grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t)))
 			defer conn.Close()
 			_, err := kvv1.NewKVClient(conn).Revert(ctx, &kvv1.RevertRequest{Key: []byte("k"), Revision: good.Revision})
-			now := mustGet(w.other.Get(ctx, "k")).KV
+			now := must.Get(w.Other.Get(ctx, "k")).KV
 			isBack := string(now.Value) == "good"
 			if isBack != (version == 6) || isBack != (err == nil) || isBack != (now.Lease != 0) {
 				t.Errorf("at version %d, the key is %+v, and the error is %v", version, now, err)

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -170,10 +171,10 @@ func TestWatchGoesOnAfterItsStreamHasEnded(t *testing.T) {
 				return errors.Join(s.Send(watchResponse(m, next-1, false)), s.Send(watchResponse(m, next, false, next)))
 			}
 		})
-		w := mustGet(newClient(t, []string{m.address}).WatchKey(t.Context(), "k", client.FromRevision(5)))
+		w := must.Get(newClient(t, []string{m.address}).WatchKey(t.Context(), "k", client.FromRevision(5)))
 		var got []uint64
 		for changes, err := range w.All() {
-			if got = append(got, mustGet(changes, err).Revision); len(got) == 3 {
+			if got = append(got, must.Get(changes, err).Revision); len(got) == 3 {
 				break
 			}
 		}
@@ -508,7 +509,7 @@ func TestWatchStale(t *testing.T) {
 			return []*kvv1.WatchResponse{{Header: m.header()}}, nil
 		})
 		w, err := newClient(t, []string{m.address}).WatchKey(within(t, time.Minute), "k", client.WatchStale())
-		must(t, err)
+		must.NoError(t, err)
 		w.Close()
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/client/mirror"
+	"kv/internal/test/must"
 	"kv/internal/wait"
 	"kv/node"
 	"kv/node/nodetest/testsched"
@@ -80,26 +81,26 @@ func TestCopyIsCurrentOrSaysSo(t *testing.T) {
 const maxWatches = 8
 
 func testLaggingMember(w *world, open opener) {
-	ctx := w.t.Context()
-	slow := mustGet(w.Describe("n3"))
+	ctx := w.T.Context()
+	slow := must.Get(w.Describe("n3"))
 	var reachesAll atomic.Bool
-	local := mustGet(open(w, w.dialWhere(func(address string) bool {
+	local := must.Get(open(w, w.dialWhere(func(address string) bool {
 		return address == slow.KVAddress || reachesAll.Load()
 	})))
 	w.expectCurrent(local)
 
 	// The cluster takes 20 kB a second, of which the link to the slow member carries half.
-	mustDo(w.Break(fault.Fault{Kind: fault.Throttle, From: w.Leader(), To: slow.Name, Rate: 80_000}))
+	must.Do(w.Break(fault.Fault{Kind: fault.Throttle, From: w.Leader(), To: slow.Name, Rate: 80_000}))
 	defer w.keepPutting("load", 5000, 250*time.Millisecond)()
 	w.await("the lag", time.Minute, func() bool { return strings.Contains(local.trouble(), "behind") })
 	// Late changes arrive, but they do not make the copy current.
 	w.edit("late")
 	for range 5 {
-		mustGet(w.other.Put(ctx, "services/busy", nil))
+		must.Get(w.Other.Put(ctx, "services/busy", nil))
 		for range 10 {
 			time.Sleep(100 * time.Millisecond)
 			if local.trouble() == "" {
-				w.t.Fatal("the copy is current at a member that lags")
+				w.T.Fatal("the copy is current at a member that lags")
 			}
 		}
 	}
@@ -115,16 +116,16 @@ func testLaggingMember(w *world, open opener) {
 func testSlowLink(w *world, open opener) {
 	var isSlow atomic.Bool
 	connect := func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := testsched.TCP(w.t).Dial(ctx, address, 0)
+		conn, err := testsched.TCP(w.T).Dial(ctx, address, 0)
 		return slowConn{conn, &isSlow}, err
 	}
-	local := mustGet(open(w, w.dial(client.WithDialOptions(grpc.WithContextDialer(connect)))))
+	local := must.Get(open(w, w.Dial(client.WithDialOptions(grpc.WithContextDialer(connect)))))
 	w.expectCurrent(local)
 
 	isSlow.Store(true)
 	lease := client.WithLease(w.get(service).Lease)
 	for range 25 { // 10 s of the link's time
-		mustGet(w.other.Put(w.t.Context(), service, make([]byte, 4000), lease))
+		must.Get(w.Other.Put(w.T.Context(), service, make([]byte, 4000), lease))
 	}
 	w.await("the delay", 6*time.Second, func() bool { return local.trouble() != "" })
 	isSlow.Store(false)
@@ -147,9 +148,9 @@ func (c slowConn) Read(p []byte) (int, error) {
 
 // Transfers of leadership and a rolling restart are no trouble.
 func testMaintenance(w *world, open opener) {
-	ctx := w.t.Context()
-	local := mustGet(open(w, w.dial()))
-	mustDo(w.Break(fault.Fault{Kind: fault.Delay, Delay: 100 * time.Millisecond}))
+	ctx := w.T.Context()
+	local := must.Get(open(w, w.Dial()))
+	must.Do(w.Break(fault.Fault{Kind: fault.Delay, Delay: 100 * time.Millisecond}))
 	defer w.keepPutting("services/busy", 1, 100*time.Millisecond)()
 	var polling sync.WaitGroup
 	defer polling.Wait()
@@ -158,36 +159,36 @@ func testMaintenance(w *world, open opener) {
 	polling.Go(func() {
 		for wait.Sleep(poll, 10*time.Millisecond) {
 			if trouble := local.trouble(); trouble != "" {
-				w.t.Errorf("a false alarm: %s", trouble)
+				w.T.Errorf("a false alarm: %s", trouble)
 				return
 			}
 		}
 	})
 	for _, name := range []string{"n2", "n3", "n1", "n2"} { // each member follows, leads and steps down
 		time.Sleep(4 * time.Second)
-		mustGet(w.other.TransferLeadership(ctx, name))
+		must.Get(w.Other.TransferLeadership(ctx, name))
 	}
 	for _, name := range w.Names() {
 		time.Sleep(4 * time.Second)
-		mustDo(w.Stop(ctx, name))
-		mustDo(w.Start(ctx, name))
+		must.Do(w.Stop(ctx, name))
+		must.Do(w.Start(ctx, name))
 	}
 	time.Sleep(4 * time.Second)
 }
 
 func testLostMajority(w *world, open opener) {
-	local := mustGet(open(w, w.dial()))
+	local := must.Get(open(w, w.Dial()))
 	w.expectCurrent(local)
 	for _, name := range w.Names() {
 		if name != w.Leader() {
-			mustDo(w.Kill(w.t.Context(), name))
+			must.Do(w.Kill(w.T.Context(), name))
 		}
 	}
 	w.await("the outage", 7*time.Second, func() bool { return local.trouble() != "" })
 	for range 100 {
 		time.Sleep(100 * time.Millisecond)
 		if trouble := local.trouble(); !strings.Contains(trouble, "majority") || len(trouble) > 160 {
-			w.t.Fatalf("the copy has the trouble %q", trouble)
+			w.T.Fatalf("the copy has the trouble %q", trouble)
 		}
 	}
 }
@@ -198,15 +199,15 @@ func testRefusedWatch(w *world, open opener) {
 	c := w.dialWhere(func(string) bool { return isConnected.Load() })
 	release := w.takeAllWatches()
 	if _, err := open(w, c); !errors.Is(err, client.ErrOverloaded) {
-		w.t.Fatalf("at a full member, the start returns %v", err)
+		w.T.Fatalf("at a full member, the start returns %v", err)
 	}
 	w.expectValue(service, "")
 	release()
-	local := mustGet(open(w, c))
+	local := must.Get(open(w, c))
 
 	isConnected.Store(false)
-	mustDo(w.Stop(w.t.Context(), "n1"))
-	mustDo(w.Start(w.t.Context(), "n1"))
+	must.Do(w.Stop(w.T.Context(), "n1"))
+	must.Do(w.Start(w.T.Context(), "n1"))
 	release = w.takeAllWatches()
 	isConnected.Store(true)
 	w.await("the refusal", 10*time.Second, func() bool { return strings.Contains(local.trouble(), "too many") })
@@ -219,48 +220,48 @@ func testRefusedWatch(w *world, open opener) {
 }
 
 func testFallenRevision(w *world, open opener) {
-	ctx, dir, old := w.t.Context(), mustGet(w.Describe("n1")).DataDir, w.t.TempDir()
+	ctx, dir, old := w.T.Context(), must.Get(w.Describe("n1")).DataDir, w.T.TempDir()
 	whileStopped := func(do func()) {
-		mustDo(w.Stop(ctx, "n1"))
+		must.Do(w.Stop(ctx, "n1"))
 		do()
-		mustDo(w.Start(ctx, "n1"))
+		must.Do(w.Start(ctx, "n1"))
 	}
-	whileStopped(func() { mustDo(os.CopyFS(old, os.DirFS(dir))) })
-	c := w.dial()
-	local := mustGet(open(w, c))
+	whileStopped(func() { must.Do(os.CopyFS(old, os.DirFS(dir))) })
+	c := w.Dial()
+	local := must.Get(open(w, c))
 	whileStopped(func() { time.Sleep(20 * time.Second) }) // failed reads prove nothing
 	w.expectCurrent(local)
 
 	whileStopped(func() {
-		mustDo(os.RemoveAll(dir))
-		mustDo(os.CopyFS(dir, os.DirFS(old)))
+		must.Do(os.RemoveAll(dir))
+		must.Do(os.CopyFS(dir, os.DirFS(old)))
 	})
-	lease := mustGet(w.other.Grant(ctx, time.Hour)).ID // it has the ID that the registration's lease had
+	lease := must.Get(w.Other.Grant(ctx, time.Hour)).ID // it has the ID that the registration's lease had
 	w.await("the end", 5*time.Second, func() bool { return local.err() != nil })
 	if !errors.Is(local.err(), client.ErrClusterMismatch) {
-		w.t.Errorf("the copy has ended with %v", local.err())
+		w.T.Errorf("the copy has ended with %v", local.err())
 	}
 	time.Sleep(time.Second)
 	if _, err := c.TimeToLive(ctx, lease); err != nil {
-		w.t.Errorf("afterwards, a question for another program's lease returns %v", err)
+		w.T.Errorf("afterwards, a question for another program's lease returns %v", err)
 	}
 }
 
 func testStalledLeader(w *world, open opener) {
 	pause := fault.Fault{Kind: fault.Pause, Node: "n1"}
-	c := w.dial()
-	mustGet(w.other.Put(w.t.Context(), service, []byte("crashed"), client.WithTTL(2*time.Second)))
+	c := w.Dial()
+	must.Get(w.Other.Put(w.T.Context(), service, []byte("crashed"), client.WithTTL(2*time.Second)))
 	// A paused node of a playground looks for expired leases until it has to write. So a lease ends early in the pause.
-	mustGet(w.other.Put(w.t.Context(), "brief", nil, client.WithTTL(1100*time.Millisecond)))
-	time.AfterFunc(time.Second, func() { mustDo(w.Break(pause)) })
+	must.Get(w.Other.Put(w.T.Context(), "brief", nil, client.WithTTL(1100*time.Millisecond)))
+	time.AfterFunc(time.Second, func() { must.Do(w.Break(pause)) })
 	time.AfterFunc(3500*time.Millisecond, func() { w.End(pause) })
 	local, err := open(w, c)
 	time.Sleep(10 * time.Second)
 	if err != nil {
-		w.t.Fatalf("after a crash and a stall, the start returns %v", err)
+		w.T.Fatalf("after a crash and a stall, the start returns %v", err)
 	}
 
-	mustDo(w.Break(pause))
+	must.Do(w.Break(pause))
 	w.await("the stall", 4*time.Second, func() bool { return local.trouble() != "" })
 	time.Sleep(5 * time.Second)
 	w.End(pause)
@@ -269,11 +270,11 @@ func testStalledLeader(w *world, open opener) {
 
 // expectCurrent checks that a copy becomes current, and then notices a change at once.
 func (w *world) expectCurrent(local localCopy) {
-	w.t.Helper()
+	w.T.Helper()
 	w.await("a current copy", 15*time.Second, func() bool { return local.trouble() == "" })
 	time.Sleep(5 * time.Second)
 	if local.trouble() != "" || local.err() != nil {
-		w.t.Fatalf("the copy has the trouble %q, and the error %v", local.trouble(), local.err())
+		w.T.Fatalf("the copy has the trouble %q, and the error %v", local.trouble(), local.err())
 	}
 	value := time.Now().String()
 	w.edit(value)
@@ -283,16 +284,16 @@ func (w *world) expectCurrent(local localCopy) {
 // edit gives the key service a value, and leaves it on its lease.
 func (w *world) edit(value string) {
 	lease := client.WithLease(w.get(service).Lease)
-	mustGet(w.other.Put(w.t.Context(), service, []byte(value), lease))
+	must.Get(w.Other.Put(w.T.Context(), service, []byte(value), lease))
 }
 
 // keepPutting puts a value of some size after each pause, until stop is called.
 func (w *world) keepPutting(key string, size int, pause time.Duration) (stop func()) {
-	ctx, cancel := context.WithCancel(w.t.Context())
+	ctx, cancel := context.WithCancel(w.T.Context())
 	var putting sync.WaitGroup
 	putting.Go(func() {
 		for wait.Sleep(ctx, pause) {
-			_, _ = w.other.Put(ctx, key, make([]byte, size)) // the next put makes up for a failure
+			_, _ = w.Other.Put(ctx, key, make([]byte, size)) // the next put makes up for a failure
 		}
 	})
 	return func() {
@@ -303,9 +304,9 @@ func (w *world) keepPutting(key string, size int, pause time.Duration) (stop fun
 
 // takeAllWatches leaves the only member no room for a watch, until release is called.
 func (w *world) takeAllWatches() (release func()) {
-	ctx, cancel := context.WithCancel(w.t.Context())
+	ctx, cancel := context.WithCancel(w.T.Context())
 	for range maxWatches {
-		mustGet(w.other.Watch(ctx, client.Prefix("others/")))
+		must.Get(w.Other.Watch(ctx, client.Prefix("others/")))
 	}
 	return cancel
 }
@@ -316,9 +317,9 @@ func (w *world) dialWhere(isOpen func(address string) bool) *client.Client {
 		if !isOpen(address) {
 			return nil, errors.New("no route")
 		}
-		return testsched.TCP(w.t).Dial(ctx, address, 0)
+		return testsched.TCP(w.T).Dial(ctx, address, 0)
 	}
-	return w.dial(client.WithDialOptions(grpc.WithContextDialer(connect)))
+	return w.Dial(client.WithDialOptions(grpc.WithContextDialer(connect)))
 }
 
 func textOf(err error) string {
@@ -329,11 +330,11 @@ func textOf(err error) string {
 }
 
 func openMirror(w *world, c *client.Client) (localCopy, error) {
-	m, err := mirror.Open(w.t.Context(), c, client.Prefix("services/"))
+	m, err := mirror.Open(w.T.Context(), c, client.Prefix("services/"))
 	if err != nil {
 		return localCopy{}, err
 	}
-	w.t.Cleanup(m.Close)
+	w.T.Cleanup(m.Close)
 	has := func(value string) bool {
 		kv, _ := m.Snapshot().Get(service)
 		return string(kv.Value) == value
@@ -342,11 +343,11 @@ func openMirror(w *world, c *client.Client) (localCopy, error) {
 }
 
 func openRegistration(w *world, c *client.Client) (localCopy, error) {
-	r, err := concurrency.Register(w.t.Context(), c, service, []byte("here"), time.Minute)
+	r, err := concurrency.Register(w.T.Context(), c, service, []byte("here"), time.Minute)
 	if err != nil {
 		return localCopy{}, err
 	}
-	w.t.Cleanup(func() { r.Close(ended()) })
+	w.T.Cleanup(func() { r.Close(ended()) })
 	has := func(string) bool { return string(w.get(service).Value) == "here" }
 	trouble := func() string { return textOf(r.WhyNotCurrent()) }
 	return localCopy{trouble: trouble, err: r.Err, has: has, writes: true}, nil
@@ -357,8 +358,8 @@ func openWatchState(w *world, c *client.Client) (localCopy, error) {
 	shell := repl.New(repl.Config{Client: c, Out: io.Discard, Err: run})
 	shell.Observers = append(shell.Observers, run)
 	var running sync.WaitGroup
-	running.Go(func() { shell.Run(w.t.Context(), "watch services/ -state -run program") })
-	w.t.Cleanup(func() {
+	running.Go(func() { shell.Run(w.T.Context(), "watch services/ -state -run program") })
+	w.T.Cleanup(func() {
 		running.Wait()
 		shell.Close()
 	})

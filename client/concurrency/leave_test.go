@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +15,8 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/client/etcdtest"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	"kv/node"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -62,7 +62,7 @@ func (w *world) unlucky() *unlucky {
 		req, resp = proto.Clone(req.(proto.Message)), proto.Clone(resp.(proto.Message))
 		return (*happen)(ctx, func() { _ = next(context.WithoutCancel(ctx), method, req, resp, cc) })
 	}
-	u.Client = w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(intercept)))
+	u.Client = w.Dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(intercept)))
 	return u
 }
 
@@ -94,20 +94,20 @@ func ended() context.Context {
 }
 
 func (w *world) isHeld(m *concurrency.Mutex) bool {
-	return mustGet(w.other.Txn(w.t.Context(), client.Txn{If: []client.Compare{m.Held()}})).Succeeded
+	return must.Get(w.Other.Txn(w.T.Context(), client.Txn{If: []client.Compare{m.Held()}})).Succeeded
 }
 
 func TestReleaseAfterTheContextHasEnded(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		s := w.session(w.dial())
+		s := w.session(w.Dial())
 		m, e := concurrency.NewMutex(s, "q"), concurrency.NewElection(s, "q")
 		campaign := func(ctx context.Context) error { return e.Campaign(ctx, []byte("me")) }
 		pairs := [][2]func(context.Context) error{{m.Lock, m.Unlock}, {campaign, e.Resign}, {m.Lock, s.Close}}
 		for i, pair := range pairs {
-			mustDo(pair[0](t.Context()))
-			if err := pair[1](ended()); err != nil || len(w.keys("q/")) > 0 || m.Token()+e.Token() != 0 {
-				t.Errorf("release %d: %v; the keys are %v", i, err, w.keys("q/"))
+			must.Do(pair[0](t.Context()))
+			if err := pair[1](ended()); err != nil || len(w.Keys("q/")) > 0 || m.Token()+e.Token() != 0 {
+				t.Errorf("release %d: %v; the keys are %v", i, err, w.Keys("q/"))
 			}
 		}
 	})
@@ -119,20 +119,20 @@ func TestLateUnlockReleasesOnlyItsOwnLock(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
 		m := concurrency.NewMutex(w.session(c.Client), "q")
-		mustDo(m.Lock(t.Context()))
+		must.Do(m.Lock(t.Context()))
 		first, next := m.Held().Key, make(chan error)
 		go func() { next <- m.Lock(t.Context()) }()
-		awaitKeys(t, w.other, "q", 2)
+		awaitKeys(t, w.Other, "q", 2)
 
 		c.always(late(10*time.Second, unanswered))
 		began := time.Now()
 		if err := m.Unlock(ended()); err != nil || m.Token() != 0 || time.Since(began) != 2*time.Second {
 			t.Errorf("after %v: %v, and the token is %d", time.Since(began), err, m.Token())
 		}
-		mustDo(<-next)
+		must.Do(<-next)
 		c.recover()
 		time.Sleep(time.Minute)
-		if keys := w.keys("q/"); !w.isHeld(m) || m.Token() == 0 || len(keys) != 1 || keys[0] == first {
+		if keys := w.Keys("q/"); !w.isHeld(m) || m.Token() == 0 || len(keys) != 1 || keys[0] == first {
 			t.Errorf("the second goroutine has lost the lock: the keys are %v", keys)
 		}
 	})
@@ -143,26 +143,26 @@ func TestUnlockGoesOnInTheBackground(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
 		m := concurrency.NewMutex(w.session(c.Client), "q")
-		mustDo(m.Lock(t.Context()))
+		must.Do(m.Lock(t.Context()))
 		c.always(refused)
-		if err := m.Unlock(ended()); err != nil || m.Token() != 0 || len(w.keys("q/")) != 1 {
+		if err := m.Unlock(ended()); err != nil || m.Token() != 0 || len(w.Keys("q/")) != 1 {
 			t.Errorf("%v, and the token is %d", err, m.Token())
 		}
 		time.Sleep(time.Minute)
 		c.recover()
-		w.expectFree("q", 2*time.Second)
+		w.ExpectFree("q", 2*time.Second)
 	})
 }
 
 // outage kills some members, waits until the others have noticed, and returns a function that starts them again.
 func (w *world) outage(names ...string) (end func()) {
 	for _, name := range names {
-		mustDo(w.Kill(w.t.Context(), name))
+		must.Do(w.Kill(w.T.Context(), name))
 	}
 	time.Sleep(4 * time.Second)
 	return func() {
 		for _, name := range names {
-			mustDo(w.Start(w.t.Context(), name))
+			must.Do(w.Start(w.T.Context(), name))
 		}
 	}
 }
@@ -182,16 +182,16 @@ func TestReleaseOutlastsTheTimeoutOfTheClient(t *testing.T) {
 				return c.recover
 			},
 		} {
-			mustDo(m.Lock(t.Context()))
-			mustDo(e.Campaign(t.Context(), nil))
+			must.Do(m.Lock(t.Context()))
+			must.Do(e.Campaign(t.Context(), nil))
 			end := begin()
 			err := errors.Join(m.Unlock(context.Background()), e.Resign(context.Background()))
 			if err != nil || m.Token()+e.Token() != 0 {
 				t.Fatalf("%s: %v; the tokens are %d and %d", name, err, m.Token(), e.Token())
 			}
 			end()
-			w.expectFree("lock", 30*time.Second)
-			w.expectFree("election", 30*time.Second)
+			w.ExpectFree("lock", 30*time.Second)
+			w.ExpectFree("election", 30*time.Second)
 		}
 	})
 }
@@ -200,18 +200,18 @@ func TestReleaseOutlastsTheTimeoutOfTheClient(t *testing.T) {
 func TestReleaseOutlastsTheConnectTimeout(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		s := w.session(w.dial(client.WithConnectTimeout(time.Second)))
+		s := w.session(w.Dial(client.WithConnectTimeout(time.Second)))
 		m, e := concurrency.NewMutex(s, "lock"), concurrency.NewElection(s, "election")
-		mustDo(m.Lock(t.Context()))
-		mustDo(e.Campaign(t.Context(), nil))
+		must.Do(m.Lock(t.Context()))
+		must.Do(e.Campaign(t.Context(), nil))
 		end := w.outage("n1")
 		err := errors.Join(m.Unlock(context.Background()), e.Resign(context.Background()))
 		if err != nil || m.Token()+e.Token() != 0 {
 			t.Fatalf("%v; the tokens are %d and %d", err, m.Token(), e.Token())
 		}
 		end()
-		w.expectFree("lock", 30*time.Second)
-		w.expectFree("election", 30*time.Second)
+		w.ExpectFree("lock", 30*time.Second)
+		w.ExpectFree("election", 30*time.Second)
 	})
 }
 
@@ -225,16 +225,16 @@ func TestCloseAfterUnlockInAnOutage(t *testing.T) {
 			backAfter, freeWithin time.Duration
 			fails                 bool
 		}{{time.Second, time.Second, false}, {10 * time.Second, 2 * ttl, true}} {
-			s := mustGet(concurrency.NewSession(t.Context(), w.dial(), ttl))
+			s := must.Get(concurrency.NewSession(t.Context(), w.Dial(), ttl))
 			m := concurrency.NewMutex(s, "q")
-			mustDo(m.Lock(t.Context()))
+			must.Do(m.Lock(t.Context()))
 			end := w.outage("n1")
-			mustDo(m.Unlock(context.Background()))
+			must.Do(m.Unlock(context.Background()))
 			time.AfterFunc(tt.backAfter, end)
 			if err := s.Close(context.Background()); (err != nil) != tt.fails {
 				t.Errorf("the member is back after %s, and Close returns %v", tt.backAfter, err)
 			}
-			w.expectFree("q", tt.freeWithin)
+			w.ExpectFree("q", tt.freeWithin)
 		}
 	})
 }
@@ -256,15 +256,15 @@ func TestUnlockWithAnErrorReleasesNothing(t *testing.T) {
 				return lostForGood(ctx, nil)
 			}, false},
 		} {
-			mustDo(m.Lock(t.Context()))
+			must.Do(m.Lock(t.Context()))
 			c.once(tt.mishap)
 			err := m.Unlock(t.Context())
 			time.Sleep(20 * time.Second)
 			if (err != nil) != tt.fails || w.isHeld(m) != tt.fails || (m.Token() != 0) != tt.fails {
-				t.Errorf("%s: %v; the token is %d, and the keys are %v", name, err, m.Token(), w.keys("q/"))
+				t.Errorf("%s: %v; the token is %d, and the keys are %v", name, err, m.Token(), w.Keys("q/"))
 			}
 			if tt.fails {
-				mustDo(m.Unlock(t.Context()))
+				must.Do(m.Unlock(t.Context()))
 			}
 		}
 	})
@@ -288,7 +288,7 @@ func TestLatePutLeavesNoKey(t *testing.T) {
 					t.Fatalf("after %v: %v", time.Since(began), err)
 				}
 				time.Sleep(delay + 6*time.Second)
-				if keys := w.keys("q/"); len(keys) > 0 {
+				if keys := w.Keys("q/"); len(keys) > 0 {
 					t.Fatalf("a put that is %v late has left %v", delay, keys)
 				}
 			}
@@ -302,7 +302,7 @@ func TestLockReportsWhyItsPutFailed(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
 		m := concurrency.NewMutex(w.session(c.Client), "q")
-		revision := mustGet(w.other.Get(t.Context(), "k")).Revision
+		revision := must.Get(w.Other.Get(t.Context(), "k")).Revision
 		c.always(func(context.Context, func()) error { return kverr.ErrNoLeader })
 		err := m.Lock(within(t, time.Second))
 		if !errors.Is(err, client.ErrNoLeader) || !errors.Is(err, context.DeadlineExceeded) ||
@@ -311,7 +311,7 @@ func TestLockReportsWhyItsPutFailed(t *testing.T) {
 		}
 		c.recover()
 		time.Sleep(time.Minute)
-		if mustGet(w.other.Get(t.Context(), "k")).Revision != revision {
+		if must.Get(w.Other.Get(t.Context(), "k")).Revision != revision {
 			t.Error("the Lock has written after it had given up")
 		}
 	})
@@ -321,7 +321,7 @@ func TestLockReportsWhyItsPutFailed(t *testing.T) {
 func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		mustDo(concurrency.NewElection(w.session(w.other), "q").Campaign(t.Context(), []byte("me")))
+		must.Do(concurrency.NewElection(w.session(w.Other), "q").Campaign(t.Context(), []byte("me")))
 		full := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, next grpc.UnaryInvoker,
 			opts ...grpc.CallOption,
 		) error {
@@ -330,7 +330,7 @@ func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
 			}
 			return next(ctx, method, req, resp, cc, opts...)
 		}
-		c := w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(full)))
+		c := w.Dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(full)))
 		if leader, err := concurrency.NewElection(w.session(c), "q").Leader(t.Context()); string(leader.Value) != "me" {
 			t.Errorf("the leader is %q: %v", leader.Value, err)
 		}
@@ -341,18 +341,18 @@ func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
 func TestLateDeletionSparesTheNextOwnerOfALease(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		blocker := concurrency.NewMutex(w.session(w.other), "q")
-		mustDo(blocker.Lock(t.Context()))
+		blocker := concurrency.NewMutex(w.session(w.Other), "q")
+		must.Do(blocker.Lock(t.Context()))
 		c := w.unlucky()
 		earlier := w.session(c.Client)
 		time.AfterFunc(time.Second/2, func() { c.once(late(10*time.Second, unanswered)) })
 		if err := concurrency.NewMutex(earlier, "q").Lock(within(t, time.Second)); err == nil {
 			t.Fatal("two hold the lock")
 		}
-		mustDo(blocker.Unlock(t.Context()))
-		s := mustGet(concurrency.NewSession(t.Context(), w.dial(), 0, concurrency.WithExistingLease(earlier.Lease())))
+		must.Do(blocker.Unlock(t.Context()))
+		s := must.Get(concurrency.NewSession(t.Context(), w.Dial(), 0, concurrency.WithExistingLease(earlier.Lease())))
 		m := concurrency.NewMutex(s, "q")
-		mustDo(m.Lock(t.Context()))
+		must.Do(m.Lock(t.Context()))
 		time.Sleep(time.Minute)
 		if !w.isHeld(m) {
 			t.Error("the earlier session has released the lock of the later one")
@@ -365,15 +365,15 @@ func TestTokenEndsWithTheSession(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		for name, end := range map[string]func(*client.Client, *concurrency.Session){
 			"lost": func(_ *client.Client, s *concurrency.Session) {
-				mustGet(w.other.Revoke(t.Context(), s.Lease()))
+				must.Get(w.Other.Revoke(t.Context(), s.Lease()))
 				<-s.Done()
 			},
 			"client closed": func(c *client.Client, _ *concurrency.Session) { c.Close() },
 		} {
-			c := w.dial()
-			s := mustGet(concurrency.NewSession(t.Context(), c, 9*time.Second))
+			c := w.Dial()
+			s := must.Get(concurrency.NewSession(t.Context(), c, 9*time.Second))
 			e := concurrency.NewElection(s, name)
-			mustDo(e.Campaign(t.Context(), nil))
+			must.Do(e.Campaign(t.Context(), nil))
 			end(c, s)
 			if e.Token() != 0 || !errors.Is(s.Err(), concurrency.ErrSessionLost) {
 				t.Errorf("%s: the token is %d: %v", name, e.Token(), s.Err())
@@ -389,34 +389,21 @@ func TestTokenEndsWithTheSession(t *testing.T) {
 func TestDataBetweenWaiters(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		s := w.session(w.dial())
+		s := w.session(w.Dial())
 		holder, waiter := concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q")
-		mustDo(holder.Lock(t.Context()))
+		must.Do(holder.Lock(t.Context()))
 		for _, data := range []struct{ keys, size int }{{1, 1}, {20, 1}, {1100, 1}, {5, 1 << 20}} {
-			w.fill(fmt.Sprint("q/data", data.keys, "/"), data.keys, data.size)
+			w.Fill(fmt.Sprint("q/data", data.keys, "/"), data.keys, data.size)
 			if err := waiter.TryLock(t.Context()); !errors.Is(err, concurrency.ErrLocked) {
 				t.Errorf("with %+v: %v", data, err)
 			}
 		}
-		mustDo(holder.Unlock(t.Context()))
-		mustDo(waiter.TryLock(t.Context()))
-		if leader := mustGet(concurrency.NewElection(s, "q").Leader(t.Context())); leader.Key != waiter.Held().Key {
+		must.Do(holder.Unlock(t.Context()))
+		must.Do(waiter.TryLock(t.Context()))
+		if leader := must.Get(concurrency.NewElection(s, "q").Leader(t.Context())); leader.Key != waiter.Held().Key {
 			t.Errorf("the leader is %q", leader.Key)
 		}
 	})
-}
-
-// fill puts keys that are numbered from 0, and returns them in order.
-func (w *world) fill(prefix string, n, size int) (keys []string) {
-	var puts []client.Op
-	for i := range n {
-		keys = append(keys, fmt.Sprintf("%s%05d", prefix, i))
-		puts = append(puts, client.OpPut(keys[i], []byte(strings.Repeat("v", size))))
-	}
-	for some := range slices.Chunk(puts, min(128, max(1, 1<<20/size))) {
-		mustGet(w.other.Txn(w.t.Context(), client.Txn{Then: some}))
-	}
-	return keys
 }
 
 // Beyond the limit, a new watch is refused. A waiter for a lock does without a watch.
@@ -424,19 +411,19 @@ func TestTooManyWatches(t *testing.T) {
 	t.Parallel()
 	const limit = 20
 	onBothAPIs(t, 1, func(cfg *node.Config) { cfg.Bounds.ConnRequests = limit }, func(t *testing.T, w *world) {
-		c := w.dial()
+		c := w.Dial()
 		var last *client.Watch
 		for range limit {
-			last = mustGet(c.WatchKey(t.Context(), "k"))
+			last = must.Get(c.WatchKey(t.Context(), "k"))
 		}
 		began := time.Now()
 		_, err := c.WatchKey(within(t, time.Minute), "k")
 		if took := time.Since(began); !errors.Is(err, client.ErrOverloaded) || took > time.Second {
 			t.Errorf("after %v: %v", took, err)
 		}
-		holder := concurrency.NewMutex(w.session(w.other), "q")
-		mustDo(holder.Lock(t.Context()))
-		time.AfterFunc(3*time.Second, func() { mustDo(holder.Unlock(t.Context())) })
+		holder := concurrency.NewMutex(w.session(w.Other), "q")
+		must.Do(holder.Lock(t.Context()))
+		time.AfterFunc(3*time.Second, func() { must.Do(holder.Unlock(t.Context())) })
 		if err := concurrency.NewMutex(w.session(c), "q").Lock(within(t, 5*time.Second)); err != nil {
 			t.Error(err)
 		}
@@ -449,37 +436,37 @@ func TestTooManyWatches(t *testing.T) {
 
 // bytesOfWaiters returns how many bytes a client receives while some waiters queue up for a lock, and then get it in
 // turn. other holds the lock at first.
-func bytesOfWaiters(ctx context.Context, c, other *client.Client, l *link, waiters int) int64 {
+func bytesOfWaiters(ctx context.Context, c, other *client.Client, l *worldtest.Link, waiters int) int64 {
 	name := fmt.Sprint("waiters", waiters)
-	own := mustGet(concurrency.NewSession(ctx, c, time.Hour))
-	others := mustGet(concurrency.NewSession(ctx, other, time.Hour))
+	own := must.Get(concurrency.NewSession(ctx, c, time.Hour))
+	others := must.Get(concurrency.NewSession(ctx, other, time.Hour))
 	defer own.Close(ctx)
-	mustDo(concurrency.NewMutex(others, name).Lock(ctx))
-	before := l.received.Load()
+	must.Do(concurrency.NewMutex(others, name).Lock(ctx))
+	before := l.Received.Load()
 	var all sync.WaitGroup
 	for range waiters {
 		all.Go(func() {
 			m := concurrency.NewMutex(own, name)
-			mustDo(m.Lock(ctx))
-			mustDo(m.Unlock(ctx))
+			must.Do(m.Lock(ctx))
+			must.Do(m.Unlock(ctx))
 		})
 	}
 	for queued := uint64(0); queued <= uint64(waiters); time.Sleep(10 * time.Millisecond) {
-		listing := mustGet(other.List(ctx, name+"/", client.CountOnly()))
+		listing := must.Get(other.List(ctx, name+"/", client.CountOnly()))
 		queued = listing.Count
 		listing.Close()
 	}
-	mustDo(others.Close(ctx))
+	must.Do(others.Close(ctx))
 	all.Wait()
-	return l.received.Load() - before
+	return l.Received.Load() - before
 }
 
 func TestBytesGrowWithTheWaiters(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		l := new(link)
-		c := w.dial(l.option(t))
-		few, many := bytesOfWaiters(t.Context(), c, w.other, l, 10), bytesOfWaiters(t.Context(), c, w.other, l, 100)
+		l := new(worldtest.Link)
+		c := w.Dial(l.Option(t))
+		few, many := bytesOfWaiters(t.Context(), c, w.Other, l, 10), bytesOfWaiters(t.Context(), c, w.Other, l, 100)
 		if many > 15*few {
 			t.Errorf("10 waiters receive %d bytes, and 100 receive %d", few, many)
 		}
@@ -488,11 +475,11 @@ func TestBytesGrowWithTheWaiters(t *testing.T) {
 
 // BenchmarkWaiters reports the bytes that 30 and 300 waiters for a lock receive.
 func BenchmarkWaiters(b *testing.B) {
-	for api, opts := range map[string][]client.Option{"kv": nil, "etcd": likeEtcd()} {
+	for api, opts := range map[string][]client.Option{"kv": nil, "etcd": worldtest.LikeEtcd()} {
 		b.Run(api, func(b *testing.B) {
-			l := new(link)
-			c := newClient(b, cluster.Addresses(), append(opts, l.option(b))...)
-			other := newClient(b, cluster.Addresses())
+			l := new(worldtest.Link)
+			c := worldtest.NewClient(b, cluster.Addresses(), append(opts, l.Option(b))...)
+			other := worldtest.NewClient(b, cluster.Addresses())
 			var few, many float64
 			for b.Loop() {
 				few += float64(bytesOfWaiters(b.Context(), c, other, l, 30))
@@ -507,19 +494,19 @@ func BenchmarkWaiters(b *testing.B) {
 
 // Many Locks give up at once on a real etcd. None leaves a key.
 func TestImpatientLocksOnEtcd(t *testing.T) {
-	addresses, l := etcdtest.Start(t, 3, nil).Addresses, new(link)
+	addresses, l := etcdtest.Start(t, 3, nil).Addresses, new(worldtest.Link)
 	patient := []client.Option{client.WithEtcd("", ""), client.WithTimeout(time.Minute)}
-	c := newClient(t, addresses, append(patient, l.option(t))...)
-	w := &world{t: t, other: newClient(t, addresses, patient...)}
+	c := worldtest.NewClient(t, addresses, append(patient, l.Option(t))...)
+	w := &world{&worldtest.World{T: t, Other: worldtest.NewClient(t, addresses, patient...)}}
 	m := concurrency.NewMutex(w.session(c), "q")
 	for i := range 2000 {
 		ctx := within(t, time.Duration(i)*2*time.Microsecond)
 		if m.Lock(ctx) == nil {
-			mustDo(m.Unlock(ctx))
+			must.Do(m.Unlock(ctx))
 		}
 	}
-	w.expectFree("q", time.Minute)
-	few, many := bytesOfWaiters(t.Context(), c, w.other, l, 30), bytesOfWaiters(t.Context(), c, w.other, l, 300)
+	w.ExpectFree("q", time.Minute)
+	few, many := bytesOfWaiters(t.Context(), c, w.Other, l, 30), bytesOfWaiters(t.Context(), c, w.Other, l, 300)
 	t.Logf("30 waiters receive %d bytes, and 300 receive %d", few, many)
 }
 
@@ -529,11 +516,11 @@ func TestCloseThatMayHaveRevokedTheLeaseHasAnUnknownOutcome(t *testing.T) {
 	onKVAPI(t, func(t *testing.T, w *world) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, revokes := req.(*kvv1.RevokeLeaseRequest); !revokes {
 				return nil
 			}
-			mustDo(w.Kill(t.Context(), "n1"))
+			must.Do(w.Kill(t.Context(), "n1"))
 			time.Sleep(time.Second) // the client notices that its connection is closed
 			cancel()
 			return ctx.Err()

@@ -10,6 +10,8 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/client/internal/worldtest"
+	"kv/internal/test/must"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -24,14 +26,14 @@ func waitForLock(ctx context.Context, m *concurrency.Mutex) <-chan error {
 func TestLockHasOneHolder(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, c := within(t, time.Minute), w.dial()
+		ctx, c := within(t, time.Minute), w.Dial()
 		s := w.session(c)
 		holder := concurrency.NewMutex(s, "q")
 		second, third := concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q")
-		mustDo(holder.Lock(ctx))
+		must.Do(holder.Lock(ctx))
 
-		lease := mustGet(c.Grant(ctx, time.Hour)).ID
-		heir := mustGet(concurrency.NewSession(ctx, c, 0, concurrency.WithExistingLease(lease)))
+		lease := must.Get(c.Grant(ctx, time.Hour)).ID
+		heir := must.Get(concurrency.NewSession(ctx, c, 0, concurrency.WithExistingLease(lease)))
 		defer heir.Close(ctx)
 		if err := concurrency.NewMutex(heir, "q").TryLock(ctx); !errors.Is(err, concurrency.ErrLocked) {
 			t.Fatalf("a session that takes over one lease must not take the lock of another: %v", err)
@@ -41,15 +43,15 @@ func TestLockHasOneHolder(t *testing.T) {
 		impatient, giveUp := context.WithCancel(ctx)
 		waitForLock(impatient, second)
 		locked := waitForLock(ctx, third)
-		mustGet(w.other.Delete(ctx, w.keys("q/")[2]))
+		must.Get(w.Other.Delete(ctx, w.Keys("q/")[2]))
 		giveUp()
 		time.Sleep(time.Second)
 		if len(locked) > 0 {
 			t.Fatalf("the lock is still held, but a waiter whose key was deleted has stopped waiting: %v", <-locked)
 		}
 
-		mustDo(holder.Unlock(ctx))
-		mustDo(<-locked)
+		must.Do(holder.Unlock(ctx))
+		must.Do(<-locked)
 		if w.isHeld(holder) || w.isHeld(second) || !w.isHeld(third) {
 			t.Error("the condition Held must be true for the holder, and for nobody else")
 		}
@@ -60,9 +62,9 @@ func TestLockHasOneHolder(t *testing.T) {
 func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		lease := mustGet(w.other.GrantID(t.Context(), 0xab, time.Hour)).ID
-		mustGet(w.other.Put(t.Context(), "q/ab", nil, client.WithLease(lease)))
-		err := concurrency.NewMutex(w.session(w.dial()), "q").TryLock(t.Context())
+		lease := must.Get(w.Other.GrantID(t.Context(), 0xab, time.Hour)).ID
+		must.Get(w.Other.Put(t.Context(), "q/ab", nil, client.WithLease(lease)))
+		err := concurrency.NewMutex(w.session(w.Dial()), "q").TryLock(t.Context())
 		if !errors.Is(err, concurrency.ErrLocked) {
 			t.Errorf("a client of etcd holds the lock, but TryLock returns %v", err)
 		}
@@ -73,18 +75,18 @@ func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 func TestLeaderOfAnEtcdClientExcludesACandidate(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, etcd := t.Context(), newClient(t, w.Addresses(), likeEtcd()...)
-		lease := mustGet(etcd.Grant(ctx, time.Hour)).ID
-		mustGet(etcd.Put(ctx, fmt.Sprintf("boss/%x", uint64(lease)), []byte("etcd"), client.WithLease(lease)))
-		election := concurrency.NewElection(w.session(w.dial()), "boss")
+		ctx, etcd := t.Context(), worldtest.NewClient(t, w.Addresses(), worldtest.LikeEtcd()...)
+		lease := must.Get(etcd.Grant(ctx, time.Hour)).ID
+		must.Get(etcd.Put(ctx, fmt.Sprintf("boss/%x", uint64(lease)), []byte("etcd"), client.WithLease(lease)))
+		election := concurrency.NewElection(w.session(w.Dial()), "boss")
 		if err := election.Campaign(within(t, time.Second), []byte("kv")); !errors.Is(err, client.ErrTimeout) {
 			t.Fatalf("a client of etcd leads, but Campaign returns %v", err)
 		}
 		if leader, err := election.Leader(ctx); string(leader.Value) != "etcd" {
 			t.Errorf("the leader is %+v, %v", leader, err)
 		}
-		mustGet(etcd.Revoke(ctx, lease))
-		mustDo(election.Campaign(within(t, time.Second), []byte("kv")))
+		must.Get(etcd.Revoke(ctx, lease))
+		must.Do(election.Campaign(within(t, time.Second), []byte("kv")))
 	})
 }
 
@@ -92,12 +94,12 @@ func TestLeaderOfAnEtcdClientExcludesACandidate(t *testing.T) {
 func TestFormerLeaderCannotProclaim(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		ctx, election := t.Context(), concurrency.NewElection(w.session(w.dial()), "e")
-		mustDo(election.Campaign(ctx, nil))
-		mustGet(w.other.DeleteRange(ctx, client.Prefix("e/")))
+		ctx, election := t.Context(), concurrency.NewElection(w.session(w.Dial()), "e")
+		must.Do(election.Campaign(ctx, nil))
+		must.Get(w.Other.DeleteRange(ctx, client.Prefix("e/")))
 		err := election.Proclaim(ctx, []byte("v"))
-		if !errors.Is(err, concurrency.ErrNotElected) || len(w.keys("e/")) > 0 {
-			t.Errorf("Proclaim returns %v, and the keys are %v", err, w.keys("e/"))
+		if !errors.Is(err, concurrency.ErrNotElected) || len(w.Keys("e/")) > 0 {
+			t.Errorf("Proclaim returns %v, and the keys are %v", err, w.Keys("e/"))
 		}
 		if token := election.Token(); token != 0 {
 			t.Errorf("the former leader still has the token %d", token)
@@ -111,7 +113,7 @@ func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		var refusal error
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, isTxn := req.(*kvv1.TxnRequest); isTxn {
 				return refusal
 			}
@@ -119,9 +121,9 @@ func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
 		})
 		ctx, s := t.Context(), w.session(c)
 		election := concurrency.NewElection(s, "e")
-		mustDo(election.Campaign(ctx, nil))
-		waitForLock(ctx, concurrency.NewMutex(w.session(w.other), "e"))
-		mustDo(election.Proclaim(ctx, []byte("v")))
+		must.Do(election.Campaign(ctx, nil))
+		waitForLock(ctx, concurrency.NewMutex(w.session(w.Other), "e"))
+		must.Do(election.Proclaim(ctx, []byte("v")))
 		for _, refusal = range []error{nil, client.ErrResultTooLarge} {
 			if leader, err := election.Leader(ctx); leader.Lease != s.Lease() {
 				t.Errorf("a leader must keep its place and its lease, but others see %+v, %v", leader, err)
@@ -136,16 +138,16 @@ func TestLateLockKeepsTheTokenOfTheHolder(t *testing.T) {
 	onKVAPI(t, func(t *testing.T, w *world) {
 		var m *concurrency.Mutex
 		ctx, overtaken := t.Context(), false
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, reads := req.(*kvv1.TxnRequest); !reads || overtaken {
 				return nil
 			}
 			overtaken = true
-			mustGet(w.other.DeleteRange(ctx, client.Prefix("q/")))
+			must.Get(w.Other.DeleteRange(ctx, client.Prefix("q/")))
 			return m.Lock(ctx)
 		})
 		m = concurrency.NewMutex(w.session(c), "q")
-		mustDo(m.Lock(ctx))
+		must.Do(m.Lock(ctx))
 		if !w.isHeld(m) {
 			t.Error("a call that has lost the lock has replaced the token of the holder")
 		}
@@ -158,15 +160,15 @@ func TestSlowUnlockKeepsTheTokenOfTheNextHolder(t *testing.T) {
 	onKVAPI(t, func(t *testing.T, w *world) {
 		var m *concurrency.Mutex
 		ctx := t.Context()
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, isTxn := req.(*kvv1.TxnRequest); isTxn && isWrite(req) {
 				return m.Lock(ctx)
 			}
 			return nil
 		})
 		m = concurrency.NewMutex(w.session(c), "q")
-		mustDo(m.Lock(ctx))
-		mustDo(m.Unlock(ctx))
+		must.Do(m.Lock(ctx))
+		must.Do(m.Unlock(ctx))
 		if m.Token() == 0 || !w.isHeld(m) {
 			t.Error("the call of the former holder has removed the token of the next one")
 		}
@@ -177,15 +179,15 @@ func TestSlowUnlockKeepsTheTokenOfTheNextHolder(t *testing.T) {
 func TestWaitEndsWithItsSessionOrClient(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		ctx, c := t.Context(), w.dial()
-		mustDo(concurrency.NewMutex(w.session(w.other), "q").Lock(ctx))
+		ctx, c := t.Context(), w.Dial()
+		must.Do(concurrency.NewMutex(w.session(w.Other), "q").Lock(ctx))
 		for _, want := range []error{concurrency.ErrSessionClosed, concurrency.ErrSessionLost} {
 			s := w.session(c)
 			locked := waitForLock(ctx, concurrency.NewMutex(s, "q"))
 			if want == concurrency.ErrSessionClosed {
-				mustDo(s.Close(ctx))
+				must.Do(s.Close(ctx))
 			} else {
-				mustDo(c.Close())
+				must.Do(c.Close())
 			}
 			time.Sleep(time.Second)
 			if len(locked) == 0 || !errors.Is(s.Err(), want) {
@@ -202,9 +204,9 @@ func TestWaitEndsWithItsSessionOrClient(t *testing.T) {
 func TestWaiterMissesNoUnlock(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, holder := within(t, time.Minute), concurrency.NewMutex(w.session(w.other), "q")
-		mustDo(holder.Lock(ctx))
-		c := w.dialWithAnswers(func(req any) error {
+		ctx, holder := within(t, time.Minute), concurrency.NewMutex(w.session(w.Other), "q")
+		must.Do(holder.Lock(ctx))
+		c := w.DialWithAnswers(func(req any) error {
 			if _, reads := req.(*kvv1.TxnRequest); reads && holder.Token() != 0 {
 				return holder.Unlock(ctx)
 			}
@@ -219,8 +221,8 @@ func TestWaiterMissesNoUnlock(t *testing.T) {
 func TestObserverMissesNoChangeWhileItIsBusy(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, election := within(t, 10*time.Second), concurrency.NewElection(w.session(w.dial()), "e")
-		mustDo(election.Campaign(ctx, []byte("leader")))
+		ctx, election := within(t, 10*time.Second), concurrency.NewElection(w.session(w.Dial()), "e")
+		must.Do(election.Campaign(ctx, []byte("leader")))
 		for leader, err := range election.Observe(ctx) {
 			if err != nil {
 				t.Fatalf("an observer still shows a leader that has resigned: %v", err)
@@ -228,7 +230,7 @@ func TestObserverMissesNoChangeWhileItIsBusy(t *testing.T) {
 			if leader.Key == "" {
 				break
 			}
-			mustDo(election.Resign(ctx))
+			must.Do(election.Resign(ctx))
 		}
 	})
 }
@@ -239,16 +241,16 @@ func TestSessionBeginsWithALiveLease(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		const ttl = 2 * time.Second
 		ctx, delayed := t.Context(), false
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, renews := req.(*kvv1.KeepAliveLeaseRequest); renews && !delayed {
 				delayed = true
 				time.Sleep(ttl + time.Second)
 			}
 			return nil
 		})
-		s := mustGet(concurrency.NewSession(ctx, c, ttl))
+		s := must.Get(concurrency.NewSession(ctx, c, ttl))
 		defer s.Close(ctx)
-		if _, err := w.other.LeaseInfo(ctx, s.Lease()); err != nil {
+		if _, err := w.Other.LeaseInfo(ctx, s.Lease()); err != nil {
 			t.Errorf("a session has begun with a lease that had expired: %v", err)
 		}
 	})
@@ -260,7 +262,7 @@ func TestNewSessionEndsNoLaterThanItsLease(t *testing.T) {
 	onKVAPI(t, func(t *testing.T, w *world) {
 		const ttl = 2 * time.Second
 		var renewed time.Time
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, renews := req.(*kvv1.KeepAliveLeaseRequest); !renews {
 				return nil
 			}
@@ -271,7 +273,7 @@ func TestNewSessionEndsNoLaterThanItsLease(t *testing.T) {
 			time.Sleep(time.Second)
 			return nil
 		})
-		s := mustGet(concurrency.NewSession(t.Context(), c, ttl))
+		s := must.Get(concurrency.NewSession(t.Context(), c, ttl))
 		defer s.Close(t.Context())
 		<-s.Done()
 		if lasted := time.Since(renewed); lasted > ttl {
@@ -285,13 +287,13 @@ func TestSessionThatCannotBeginRevokesOnlyItsOwnLease(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		ctx := t.Context()
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if _, renews := req.(*kvv1.KeepAliveLeaseRequest); renews {
 				return client.ErrPermissionDenied
 			}
 			return nil
 		})
-		given := mustGet(c.Grant(ctx, time.Hour)).ID
+		given := must.Get(c.Grant(ctx, time.Hour)).ID
 		for _, opts := range [][]concurrency.SessionOption{nil, {concurrency.WithExistingLease(given)}} {
 			_, err := concurrency.NewSession(ctx, c, time.Hour, opts...)
 			if !errors.Is(err, client.ErrPermissionDenied) {
@@ -299,7 +301,7 @@ func TestSessionThatCannotBeginRevokesOnlyItsOwnLease(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Second)
-		if left := mustGet(w.other.LeaseIDs(ctx)); len(left) != 1 || left[0] != given {
+		if left := must.Get(w.Other.LeaseIDs(ctx)); len(left) != 1 || left[0] != given {
 			t.Errorf("the leases are %v, want only %d", left, given)
 		}
 	})
@@ -310,7 +312,7 @@ func TestSecondCloseWaitsForTheFirst(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		var revoked atomic.Bool
-		s := w.session(w.dialWithAnswers(func(req any) error {
+		s := w.session(w.DialWithAnswers(func(req any) error {
 			if _, revokes := req.(*kvv1.RevokeLeaseRequest); revokes {
 				time.Sleep(time.Second)
 				revoked.Store(true)
@@ -323,6 +325,6 @@ func TestSecondCloseWaitsForTheFirst(t *testing.T) {
 		if err := s.Close(t.Context()); err != nil || !revoked.Load() {
 			t.Errorf("the second Close returns %v; the first has got its answer: %t", err, revoked.Load())
 		}
-		mustDo(<-first)
+		must.Do(<-first)
 	})
 }

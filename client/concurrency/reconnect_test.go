@@ -11,7 +11,9 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/client/concurrency"
+	"kv/client/internal/worldtest"
 	"kv/client/mirror"
+	"kv/internal/test/must"
 	"kv/node"
 	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
@@ -28,7 +30,7 @@ type program struct {
 
 func (w *world) program(addresses []string, accepts bool) *program {
 	p := new(program)
-	p.Client = newClient(w.t, addresses, client.WithReconnect(func(r client.Replacement) bool {
+	p.Client = worldtest.NewClient(w.T, addresses, client.WithReconnect(func(r client.Replacement) bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.offers = append(p.offers, r)
@@ -39,8 +41,8 @@ func (w *world) program(addresses []string, accepts bool) *program {
 }
 
 func (w *world) mirror(c *client.Client) *mirror.Mirror {
-	m := mustGet(mirror.Open(w.t.Context(), c, client.Range{}))
-	w.t.Cleanup(m.Close)
+	m := must.Get(mirror.Open(w.T.Context(), c, client.Range{}))
+	w.T.Cleanup(m.Close)
 	return m
 }
 
@@ -51,58 +53,58 @@ func (p *program) offered() []client.Replacement {
 }
 
 func (w *world) put(key, value string) client.Header {
-	return mustGet(w.other.Put(w.t.Context(), key, []byte(value))).Header
+	return must.Get(w.Other.Put(w.T.Context(), key, []byte(value))).Header
 }
 
 // backUp returns a function that restores the present keys, as `kv restore` does.
 func (w *world) backUp() (restore func()) {
 	var file bytes.Buffer
-	mustGet(backup.Write(w.t.Context(), backup.Of(w.other), &file, backup.Options{}))
+	must.Get(backup.Write(w.T.Context(), backup.Of(w.Other), &file, backup.Options{}))
 	return func() {
-		plan := mustGet(backup.NewPlan(w.t.Context(), backup.Of(w.other), bytes.NewReader(file.Bytes()), nil))
+		plan := must.Get(backup.NewPlan(w.T.Context(), backup.Of(w.Other), bytes.NewReader(file.Bytes()), nil))
 		defer plan.Close()
-		mustGet(plan.Apply(w.t.Context(), backup.Of(w.other), nil))
+		must.Get(plan.Apply(w.T.Context(), backup.Of(w.Other), nil))
 	}
 }
 
 // bootstrapAgain puts an empty cluster at the addresses.
 func (w *world) bootstrapAgain() {
-	mustDo(w.Reset(w.t.Context(), len(w.Names())))
-	w.other.Reconnect()
+	must.Do(w.Reset(w.T.Context(), len(w.Names())))
+	w.Other.Reconnect()
 }
 
 // recoverFrom makes a node that does not run the only member of a new cluster, as `kv recover` does.
 func (w *world) recoverFrom(name string) {
-	cfg := node.Config{DataDir: mustGet(w.Describe(name)).DataDir, Network: testsched.TCP(w.t).Network}
-	recovery := mustGet(cfg.OpenRecovery(w.t.Context()))
-	mustDo(errors.Join(recovery.Run(), recovery.Close()))
-	mustDo(w.Start(w.t.Context(), name))
-	w.other = newClient(w.t, []string{mustGet(w.Describe(name)).KVAddress}, client.WithTimeout(time.Minute))
+	cfg := node.Config{DataDir: must.Get(w.Describe(name)).DataDir, Network: testsched.TCP(w.T).Network}
+	recovery := must.Get(cfg.OpenRecovery(w.T.Context()))
+	must.Do(errors.Join(recovery.Run(), recovery.Close()))
+	must.Do(w.Start(w.T.Context(), name))
+	w.Other = worldtest.NewClient(w.T, []string{must.Get(w.Describe(name)).KVAddress}, client.WithTimeout(time.Minute))
 }
 
 func (w *world) stop(names ...string) {
 	for _, name := range names {
-		mustDo(w.Stop(w.t.Context(), name))
+		must.Do(w.Stop(w.T.Context(), name))
 	}
 }
 
-// expectMove checks that the program shows the cluster of w.other within a time.
+// expectMove checks that the program shows the cluster of w.Other within a time.
 func (w *world) expectMove(p *program, limit time.Duration) {
-	w.t.Helper()
+	w.T.Helper()
 	now := w.put("moved", "yes")
-	s, err := p.mirror.Wait(within(w.t, limit), now.Revision)
+	s, err := p.mirror.Wait(within(w.T, limit), now.Revision)
 	if err != nil || s.ClusterID() != now.ClusterID {
-		w.t.Fatalf("the mirror is not in the new cluster: %v; the offers are %v", err, p.offered())
+		w.T.Fatalf("the mirror is not in the new cluster: %v; the offers are %v", err, p.offered())
 	}
 }
 
 // expectStay checks that the program gets no offer, and that its mirror waits.
 func (w *world) expectStay(p *program, d time.Duration) {
-	w.t.Helper()
+	w.T.Helper()
 	before := p.mirror.Snapshot().ClusterID()
 	time.Sleep(d)
 	if len(p.offered()) > 0 || p.mirror.Snapshot().ClusterID() != before || p.mirror.Err() != nil {
-		w.t.Fatalf("the offers are %v, and the mirror has the error %v", p.offered(), p.mirror.Err())
+		w.T.Fatalf("the offers are %v, and the mirror has the error %v", p.offered(), p.mirror.Err())
 	}
 }
 
@@ -114,7 +116,7 @@ func TestProgramSurvivesRestores(t *testing.T) {
 		for i := range 2 {
 			restore := w.backUp()
 			old := w.put("lost", "yes")
-			mustGet(p.mirror.Wait(t.Context(), old.Revision))
+			must.Get(p.mirror.Wait(t.Context(), old.Revision))
 			w.bootstrapAgain()
 			restore()
 			w.expectMove(p, 10*time.Second)
@@ -129,7 +131,7 @@ func TestProgramSurvivesRestores(t *testing.T) {
 			time.Sleep(3 * serviceTTL)
 			w.expectValue(service, "here")
 		}
-		mustDo(errors.Join(r.Err(), r.Close(t.Context())))
+		must.Do(errors.Join(r.Err(), r.Close(t.Context())))
 		w.expectValue(service, "")
 	})
 }
@@ -137,7 +139,7 @@ func TestProgramSurvivesRestores(t *testing.T) {
 func TestProgramThatDoesNotReconnectEnds(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		declining, usual := w.program(w.Addresses(), false), w.dial()
+		declining, usual := w.program(w.Addresses(), false), w.Dial()
 		m, r := w.mirror(usual), w.register(usual, "here")
 		restore := w.backUp()
 		w.bootstrapAgain()
@@ -168,7 +170,7 @@ func TestMistakenBootstrapIsNotOffered(t *testing.T) {
 		for range 10 { // beyond the revision of the old cluster
 			last = w.put("a", "wrong")
 		}
-		mustGet(w.other.Compact(t.Context(), last.Revision))
+		must.Get(w.Other.Compact(t.Context(), last.Revision))
 		w.expectStay(p, 40*time.Second)
 		_, err := p.Put(t.Context(), "a", nil)
 		if !errors.Is(err, client.ErrClusterMismatch) || !errors.Is(err, client.ErrReconnecting) {
@@ -183,10 +185,10 @@ func TestMistakenBootstrapIsNotOffered(t *testing.T) {
 func TestSuccessorBelowTheSeenRevisionIsNotOffered(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		mustGet(w.other.AdvanceRevision(t.Context(), 1000))
+		must.Get(w.Other.AdvanceRevision(t.Context(), 1000))
 		p := w.program(w.Addresses(), true)
 		w.bootstrapAgain()
-		mustGet(w.other.AdvanceRevision(t.Context(), 10))
+		must.Get(w.Other.AdvanceRevision(t.Context(), 10))
 		w.expectStay(p, 10*time.Second)
 	})
 }
@@ -200,16 +202,16 @@ func TestDrillIsNotOfferedWhileAnOldMemberAnswers(t *testing.T) {
 		w.await("the members", time.Second, func() bool { return len(p.Addresses()) == 3 })
 		w.stop("n3", "n2", "n1")
 		w.recoverFrom("n3")
-		mustDo(w.Start(t.Context(), "n1")) // without a majority
+		must.Do(w.Start(t.Context(), "n1")) // without a majority
 		w.expectStay(p, 40*time.Second)
 
-		mustDo(w.Break(fault.Fault{Kind: fault.Pause, Node: "n1"}))
+		must.Do(w.Break(fault.Fault{Kind: fault.Pause, Node: "n1"}))
 		w.expectStay(p, 25*time.Second)
 		w.expectMove(p, time.Minute)
 
 		w.stop("n3")
-		mustDo(w.Resume(t.Context(), "n1"))
-		mustDo(w.Start(t.Context(), "n2"))
+		must.Do(w.Resume(t.Context(), "n1"))
+		must.Do(w.Start(t.Context(), "n2"))
 		time.Sleep(10 * time.Second)
 		if got, err := p.Get(t.Context(), "a", client.Stale()); err == nil || len(p.offered()) != 1 {
 			t.Errorf("the client has gone back to %s; the offers are %v", got.ClusterID, p.offered())
@@ -223,13 +225,13 @@ func TestNothingOfTheOldClusterCounts(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		w := newWorld(t, 2, nil, false)
 		ctx, p := t.Context(), w.program(w.Addresses(), true)
-		s := mustGet(concurrency.NewSession(ctx, p.Client, time.Hour))
+		s := must.Get(concurrency.NewSession(ctx, p.Client, time.Hour))
 		lock := concurrency.NewMutex(s, "lock")
-		mustDo(lock.Lock(ctx))
+		must.Do(lock.Lock(ctx))
 		guarded := client.Txn{If: []client.Compare{lock.Held()}, Then: []client.Op{client.OpPut("b", []byte("1"))}}
-		watch := mustGet(p.Watch(ctx, client.Range{}))
+		watch := must.Get(p.Watch(ctx, client.Range{}))
 		calls := 0
-		mustGet(concurrency.Update(ctx, p.Client, []string{"a"}, func(kvs []client.KeyValue) ([]client.Op, error) {
+		must.Get(concurrency.Update(ctx, p.Client, []string{"a"}, func(kvs []client.KeyValue) ([]client.Op, error) {
 			calls++
 			if calls == 1 {
 				w.stop("n2", "n1")
@@ -242,8 +244,8 @@ func TestNothingOfTheOldClusterCounts(t *testing.T) {
 		if calls != 2 || !errors.Is(s.Err(), concurrency.ErrSessionLost) || lock.Token() != 0 {
 			t.Errorf("%d calls of the update; the session has %v, and token %d", calls, s.Err(), lock.Token())
 		}
-		mustGet(p.Txn(ctx, guarded))
-		mustGet(p.Txn(ctx, client.Txn{Then: []client.Op{client.OpTxn(guarded)}}))
+		must.Get(p.Txn(ctx, guarded))
+		must.Get(p.Txn(ctx, client.Txn{Then: []client.Op{client.OpTxn(guarded)}}))
 		w.expectValue("b", "")
 		for changes, err := range watch.All() {
 			if !errors.Is(err, client.ErrClusterMismatch) {
@@ -256,9 +258,9 @@ func TestNothingOfTheOldClusterCounts(t *testing.T) {
 func TestCloneDecidesForItself(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		original := w.dial()
+		original := w.Dial()
 		w.put("a", "1")
-		mustGet(original.Get(t.Context(), "a"))
+		must.Get(original.Get(t.Context(), "a"))
 		clone := original.Clone(client.WithReconnect(func(client.Replacement) bool { return true }))
 		defer clone.Close()
 		restore := w.backUp()

@@ -12,6 +12,7 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/internal/test/must"
 	"kv/proto/fault"
 )
 
@@ -23,15 +24,15 @@ func increment(kvs []client.KeyValue) ([]client.Op, error) {
 
 // expectValue checks the value of a key; "" stands for a key that does not exist.
 func (w *world) expectValue(key, want string) {
-	w.t.Helper()
+	w.T.Helper()
 	if got := string(w.get(key).Value); got != want {
-		w.t.Errorf("%s is %q, want %q", key, got, want)
+		w.T.Errorf("%s is %q, want %q", key, got, want)
 	}
 }
 
 // get returns a key, or zero if it does not exist.
 func (w *world) get(key string) client.KeyValue {
-	if kv := mustGet(w.other.Get(w.t.Context(), key)).KV; kv != nil {
+	if kv := must.Get(w.Other.Get(w.T.Context(), key)).KV; kv != nil {
 		return *kv
 	}
 	return client.KeyValue{}
@@ -45,12 +46,12 @@ func TestUpdateRunsAgainAfterAConflict(t *testing.T) {
 		var saw []string
 		change := func(kvs []client.KeyValue) ([]client.Op, error) {
 			if len(saw) < len(meanwhile) {
-				mustGet(w.other.Txn(ctx, client.Txn{Then: meanwhile[len(saw):][:1]}))
+				must.Get(w.Other.Txn(ctx, client.Txn{Then: meanwhile[len(saw):][:1]}))
 			}
 			saw = append(saw, kvs[0].Key+string(kvs[0].Value)+kvs[1].Key+string(kvs[1].Value))
 			return increment(kvs)
 		}
-		r := mustGet(concurrency.Update(ctx, w.dial(), []string{"a", "b"}, change))
+		r := must.Get(concurrency.Update(ctx, w.Dial(), []string{"a", "b"}, change))
 		if want := []string{"ab", "ab1", "a5b1", "a5b"}; !slices.Equal(saw, want) {
 			t.Errorf("the function saw %q, want %q", saw, want)
 		}
@@ -63,8 +64,8 @@ func TestUpdateRunsAgainAfterAConflict(t *testing.T) {
 func TestUpdateThatWritesNothing(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		ctx, c, keys, errOwn := t.Context(), w.dial(), []string{"a"}, errors.New("no money")
-		before := mustGet(c.Put(ctx, "a", []byte("1"))).Revision
+		ctx, c, keys, errOwn := t.Context(), w.Dial(), []string{"a"}, errors.New("no money")
+		before := must.Get(c.Put(ctx, "a", []byte("1"))).Revision
 		r, err := concurrency.Update(ctx, c, keys, func([]client.KeyValue) ([]client.Op, error) { return nil, nil })
 		if err != nil || r.Revision != before {
 			t.Errorf("without operations: revision %d, %v", r.Revision, err)
@@ -81,7 +82,7 @@ func TestUpdateThatWritesNothing(t *testing.T) {
 		impatient, cancel := context.WithCancel(ctx)
 		defer cancel()
 		_, err = concurrency.Update(impatient, c, keys, func(kvs []client.KeyValue) ([]client.Op, error) {
-			if mustGet(w.other.Put(ctx, "a", []byte("1"))).Revision == before+10 {
+			if must.Get(w.Other.Put(ctx, "a", []byte("1"))).Revision == before+10 {
 				cancel() // no write is under way, so the outcome is known
 			}
 			return increment(kvs)
@@ -97,7 +98,7 @@ func TestUpdateDoesNotRepeatAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		calls := 0
-		c := w.dialWithAnswers(func(req any) error {
+		c := w.DialWithAnswers(func(req any) error {
 			if calls > 0 && isWrite(req) {
 				return client.ErrInvalid.WithOutcome(client.Unknown)
 			}
@@ -119,7 +120,7 @@ func TestNoUpdateStarves(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		const workers, turns = 16, 2
-		mustDo(w.Break(fault.Fault{Kind: fault.SlowDisk, Node: "n1", Delay: time.Millisecond}))
+		must.Do(w.Break(fault.Fault{Kind: fault.SlowDisk, Node: "n1", Delay: time.Millisecond}))
 		var calls, updates, served atomic.Int64
 		counted := func(kvs []client.KeyValue) ([]client.Op, error) {
 			calls.Add(1)
@@ -127,10 +128,10 @@ func TestNoUpdateStarves(t *testing.T) {
 		}
 		var all sync.WaitGroup
 		for range workers {
-			c := w.dial()
+			c := w.Dial()
 			all.Go(func() {
 				for turn := 1; served.Load() < workers; turn++ {
-					mustGet(concurrency.Update(within(t, 30*time.Second), c, []string{"n"}, counted))
+					must.Get(concurrency.Update(within(t, 30*time.Second), c, []string{"n"}, counted))
 					updates.Add(1)
 					if turn == turns {
 						served.Add(1)

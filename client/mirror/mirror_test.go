@@ -15,6 +15,7 @@ import (
 
 	"kv/client"
 	"kv/client/mirror"
+	"kv/internal/test/must"
 	"kv/node"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
@@ -40,7 +41,7 @@ type world struct {
 func inWorld(t *testing.T, nodes int, test func(t *testing.T, w *world)) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		w := &world{t: t, Cluster: must(playground.Open(t.Context(), playground.Config{
+		w := &world{t: t, Cluster: must.Get(playground.Open(t.Context(), playground.Config{
 			Nodes: nodes, FreePorts: true,
 			Tune: func(cfg *node.Config) {
 				cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
@@ -48,35 +49,29 @@ func inWorld(t *testing.T, nodes int, test func(t *testing.T, w *world)) {
 		}))}
 		defer w.Close()
 		options := []client.Option{client.WithDialOptions(testsched.DialOption(t)), client.WithTimeout(time.Minute)}
-		w.writer, w.reader = must(client.Dial(w.Addresses(), options...)), must(client.Dial(w.Addresses(), options...))
+		w.writer = must.Get(client.Dial(w.Addresses(), options...))
+		w.reader = must.Get(client.Dial(w.Addresses(), options...))
 		defer w.writer.Close()
 		defer w.reader.Close()
 		w.write(put("a/1", "old"), put("b", "outside"))
 		opening, cancel := context.WithCancel(t.Context())
-		w.mirror = must(mirror.Open(opening, w.reader, client.Prefix("a/")))
+		w.mirror = must.Get(mirror.Open(opening, w.reader, client.Prefix("a/")))
 		defer w.mirror.Close()
 		cancel()
 		test(t, w)
 	})
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func put(key, value string) client.Op { return client.OpPut(key, []byte(value)) }
 
 func (w *world) write(ops ...client.Op) (revision uint64) {
-	return must(w.writer.Txn(w.t.Context(), client.Txn{Then: ops})).Revision
+	return must.Get(w.writer.Txn(w.t.Context(), client.Txn{Then: ops})).Revision
 }
 
 func (w *world) wait(revision uint64) *mirror.Snapshot {
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
-	return must(w.mirror.Wait(ctx, revision))
+	return must.Get(w.mirror.Wait(ctx, revision))
 }
 
 func (w *world) expect(s *mirror.Snapshot, want string) {
@@ -144,12 +139,12 @@ func TestIsCurrentOnlyWithAMajority(t *testing.T) {
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
-		must(0, w.Kill(t.Context(), "n1"))
+		must.Get(0, w.Kill(t.Context(), "n1"))
 		expectCurrent("with two members", true)
-		must(0, w.Break(fault.Fault{Kind: fault.Isolate, Node: "n2"}))
+		must.Get(0, w.Break(fault.Fault{Kind: fault.Isolate, Node: "n2"}))
 		expectCurrent("without a majority", false)
 		w.expect(w.mirror.Snapshot(), "a/1=old")
-		must(w.Heal())
+		must.Get(w.Heal())
 		expectCurrent("after the outage", true)
 		w.expect(w.wait(w.write(put("a/1", "new"))), "a/1=new")
 	})
@@ -161,7 +156,7 @@ func TestGoesOnAfterACompaction(t *testing.T) {
 		compact := sync.OnceFunc(func() {
 			w.write(client.OpDelete("a/1"))
 			last = w.write(put("a/2", "new"))
-			must(w.writer.Compact(t.Context(), last))
+			must.Get(w.writer.Compact(t.Context(), last))
 		})
 		watchLate := func(
 			ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
@@ -174,7 +169,7 @@ func TestGoesOnAfterACompaction(t *testing.T) {
 		}
 		late := w.reader.Clone(client.WithDialOptions(grpc.WithStreamInterceptor(watchLate)))
 		defer late.Close()
-		w.mirror = must(mirror.Open(t.Context(), late, client.Prefix("a/")))
+		w.mirror = must.Get(mirror.Open(t.Context(), late, client.Prefix("a/")))
 		defer w.mirror.Close()
 		w.expect(w.wait(last), "a/2=new")
 		w.expect(w.wait(w.write(put("a/3", "new"))), "a/2=new a/3=new")
@@ -204,7 +199,7 @@ func TestIsNotCurrentWithALastingBacklog(t *testing.T) {
 			}
 		})
 		defer c.Close()
-		w.mirror = must(mirror.Open(t.Context(), c, client.Prefix("a/")))
+		w.mirror = must.Get(mirror.Open(t.Context(), c, client.Prefix("a/")))
 		defer w.mirror.Close()
 		var last uint64
 		for range 12 {
@@ -250,7 +245,7 @@ func (s interceptedStream) RecvMsg(m any) error {
 
 func TestEndIsVisible(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		closed := must(mirror.Open(t.Context(), w.reader, client.Prefix("a/")))
+		closed := must.Get(mirror.Open(t.Context(), w.reader, client.Prefix("a/")))
 		closed.Close()
 		w.reader.Close()
 		for m, want := range map[*mirror.Mirror]error{closed: mirror.ErrClosed, w.mirror: client.ErrClosed} {

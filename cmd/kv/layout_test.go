@@ -29,6 +29,9 @@ var layers = map[string][]string{
 // These packages start nodes for the tests of the shell.
 const transcripts, truth = "kv/repl/shelltest/transcript", "kv/repl/shelltest/truth"
 
+// worlds starts nodes for the tests of the client.
+const worlds = "kv/client/internal/worldtest"
+
 // restrictions say who may import what. A name that ends in "/..." stands for a package and all below it.
 var restrictions = []struct {
 	imported  string
@@ -48,18 +51,19 @@ var restrictions = []struct {
 	{"github.com/chzyer/readline", []string{"kv/repl/line"}, "the terminal is an argument"},
 	{"github.com/fatih/color", []string{"kv/repl/..."}, "only the shell draws"},
 	{"github.com/chromedp/...", []string{"kv/repl/shelltest/browse"}, "a browser is for tests"},
-	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, "kv/cmd/..."},
+	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, worlds, "kv/cmd/..."},
 		"the parts of a member do not know the whole"},
 	{"kv/node/consensus", []string{"kv/node", "kv/node/admin", "kv/node/members/...", "kv/node/server", "kv/node/diag"},
 		"other parts get what they need of Raft as an argument"},
 	{"kv/node/storage/nosync", []string{"kv/node/storage", "kv/node/nodetest/testsched"},
 		"only a test may turn syncs off"},
-	{"kv/node/nodetest/testsched", []string{transcripts, truth},
+	{"kv/node/nodetest/testsched", []string{transcripts, truth, worlds},
 		"the clusters of other programs, also those of kvtest, sync and run in real time"},
 	{"kv/node/server", []string{"kv/node", "kv/node/admin", "kv/node/members/...", "kv/node/etcd"},
 		"the gate calls the parts, not the reverse"},
 	{"kv/node/playground/...",
-		[]string{"kv/node/playground/...", "kv/node/nodetest/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
+		[]string{"kv/node/playground/...", "kv/node/nodetest/...", "kv/repl/...", "kv/cmd/...", "kv/examples/...",
+			worlds},
 		"faults are injected from outside a node"},
 	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."},
 		"commands do not know the shell that lists them"},
@@ -208,7 +212,8 @@ func forbidden(importer, path string) string {
 	if may, listed := pure[importer]; listed && !within(path, may...) {
 		return "it must stay small"
 	}
-	if from, to := layerOf(importer), layerOf(path); from != to && !slices.Contains(layers[from], to) {
+	from, to := layerOf(importer), layerOf(path)
+	if from != to && !slices.Contains(layers[from], to) && importer != worlds {
 		return "it is not in a layer below"
 	}
 	if layerOf(importer) == "repl" && layerOf(path) == "node" && !within(path, "kv/node/playground/...") &&

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"kv/internal/safefile"
+	"kv/internal/test/must"
 )
 
 // Closing the lock is what the system does for a process that is killed.
@@ -15,10 +16,10 @@ func TestLeftoversAreRemoved(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	f, dead, err := safefile.TempFile(dir, ".kv-")
-	must(t, err)
-	must(t, f.Close(), dead.Lock.Close())
-	must(t, os.WriteFile(filepath.Join(dir, ".kv-notes"), nil, 0o600))
-	must(t, safefile.WriteFile(dir+"/slow", safefile.WriteOptions{},
+	must.NoError(t, err)
+	must.NoError(t, f.Close(), dead.Lock.Close())
+	must.NoError(t, os.WriteFile(filepath.Join(dir, ".kv-notes"), nil, 0o600))
+	must.NoError(t, safefile.WriteFile(dir+"/slow", safefile.WriteOptions{},
 		func(io.Writer) error { return write(dir+"/fast", "") }))
 	expectNames(t, dir, ".kv-notes", "fast", "slow")
 }
@@ -29,14 +30,14 @@ func TestLeftoverDirectoriesAreRemoved(t *testing.T) {
 	t.Setenv("TMP", dir) // on Windows
 	create := func() *safefile.Temp {
 		temp, err := safefile.TempDir("kv-")
-		must(t, err)
-		must(t, write(temp.Path+"/f", ""))
+		must.NoError(t, err)
+		must.NoError(t, write(temp.Path+"/f", ""))
 		return temp
 	}
 	living, dead := create(), create()
-	must(t, dead.Lock.Close(), create().Remove())
+	must.NoError(t, dead.Lock.Close(), create().Remove())
 	expectNames(t, dir, filepath.Base(living.Path))
-	must(t, living.Remove())
+	must.NoError(t, living.Remove())
 	expectNames(t, dir)
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"kv/internal/safefile"
+	"kv/internal/test/must"
 )
 
 // aclFor returns an access control list that lets another user read; see linux/posix_acl_xattr.h.
@@ -35,11 +36,12 @@ func TestACLStays(t *testing.T) {
 	const access = "system.posix_acl_access"
 	dir := t.TempDir()
 	with, without := filepath.Join(dir, "with"), filepath.Join(dir, "without")
-	must(t, write(with, "old"), write(without, "old"), os.Chmod(without, 0o640))
+	must.NoError(t, write(with, "old"), write(without, "old"), os.Chmod(without, 0o640))
 	if err := unix.Setxattr(with, access, aclFor(1234), 0); err != nil {
 		t.Skipf("the file system has no access control lists: %v", err)
 	}
-	must(t, unix.Setxattr(dir, "system.posix_acl_default", aclFor(5678), 0), write(with, "new"), write(without, "new"))
+	must.NoError(t, unix.Setxattr(dir, "system.posix_acl_default", aclFor(5678), 0))
+	must.NoError(t, write(with, "new"), write(without, "new"))
 	list := make([]byte, 100)
 	if n, err := unix.Getxattr(with, access, list); err != nil || !bytes.Equal(list[:n], aclFor(1234)) {
 		t.Errorf("the list is %x: %v", list, err)
@@ -57,7 +59,7 @@ func TestDeviceIsWrittenInto(t *testing.T) {
 	if err := errors.Join(unix.Mknod(null, unix.S_IFCHR, int(unix.Mkdev(1, 3))), os.WriteFile(null, nil, 0)); err != nil {
 		t.Skipf("the process cannot have a null device of its own: %v", err)
 	}
-	must(t, os.Chmod(null, 0o666), os.Symlink(null, link), write(link, "text"))
+	must.NoError(t, os.Chmod(null, 0o666), os.Symlink(null, link), write(link, "text"))
 	expectMode(t, null, fs.ModeDevice|fs.ModeCharDevice|0o666)
 	expectNames(t, dir, "link", "null")
 }
@@ -67,18 +69,18 @@ func TestDeletedFileIsRefused(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	f, err := os.Create(filepath.Join(dir, "app.pem"))
-	must(t, err)
+	must.NoError(t, err)
 	defer f.Close()
 	descriptor, namesake := fmt.Sprint("/proc/self/fd/", f.Fd()), f.Name()+" (deleted)"
 
-	must(t, write(descriptor, "first")) // the file still has its name, and loses it here
+	must.NoError(t, write(descriptor, "first")) // the file still has its name, and loses it here
 	expectText(t, f.Name(), "first")
 	if err := write(descriptor, "second"); err == nil {
 		t.Error("a deleted file was replaced")
 	}
 	expectNames(t, dir, "app.pem")
 
-	must(t, write(namesake, "copy"))
+	must.NoError(t, write(namesake, "copy"))
 	if err := write(descriptor, "third"); err == nil {
 		t.Error("a deleted file with a namesake was replaced")
 	}
@@ -90,13 +92,13 @@ func TestMountedFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "f")
-	must(t, write(file, "old"))
+	must.NoError(t, write(file, "old"))
 	runtime.LockOSThread() // the thread ends with the test, and so does its namespace
 	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
 		t.Skipf("the process cannot have mounts of its own: %v", err)
 	}
-	must(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
-	must(t, unix.Mount(file, file, "", unix.MS_BIND, ""))
+	must.NoError(t, unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
+	must.NoError(t, unix.Mount(file, file, "", unix.MS_BIND, ""))
 	defer unix.Unmount(file, 0)
 	if err := write(file, "new"); err == nil || !strings.Contains(err.Error(), "mount its directory") {
 		t.Errorf("got %v", err)
@@ -110,17 +112,17 @@ func TestFileOfAnotherUser(t *testing.T) {
 		t.Skip("only root can act as two users")
 	}
 	t.Chdir(t.TempDir()) // the other user may not search the directories above
-	must(t, os.Chmod(".", 0o777), write("f", "old"), os.Chmod("f", 0o644), os.Mkdir("closed", 0o755))
-	must(t, os.Chmod("closed", 0o755)) // whatever the umask is
+	must.NoError(t, os.Chmod(".", 0o777), write("f", "old"), os.Chmod("f", 0o644), os.Mkdir("closed", 0o755))
+	must.NoError(t, os.Chmod("closed", 0o755)) // whatever the umask is
 	runtime.LockOSThread()
-	must(t, unix.Setfsuid(65532)) // for this thread
+	must.NoError(t, unix.Setfsuid(65532)) // for this thread
 	defer unix.Setfsuid(0)
 	err := safefile.WriteFile("f", safefile.WriteOptions{SameOwner: true}, func(io.Writer) error { return nil })
 	if !errors.Is(err, fs.ErrPermission) || !strings.Contains(err.Error(), "f: cannot keep its owner") {
 		t.Errorf("got %v", err)
 	}
 	expectText(t, "f", "old")
-	must(t, write("f", "new"))
+	must.NoError(t, write("f", "new"))
 	expectText(t, "f", "new")
 	expectMode(t, "f", 0o644)
 	if err := write("closed/f", ""); !errors.Is(err, fs.ErrPermission) || !strings.Contains(err.Error(), "in its directory") {

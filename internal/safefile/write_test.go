@@ -13,14 +13,8 @@ import (
 	"time"
 
 	"kv/internal/safefile"
+	"kv/internal/test/must"
 )
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func write(name, text string) error {
 	return safefile.WriteFile(name, safefile.WriteOptions{}, func(w io.Writer) error {
@@ -39,7 +33,7 @@ func expectText(t *testing.T, file, want string) {
 func expectMode(t *testing.T, file string, want fs.FileMode) {
 	t.Helper()
 	info, err := os.Lstat(file)
-	must(t, err)
+	must.NoError(t, err)
 	if info.Mode() != want && runtime.GOOS != "windows" { // which has no modes
 		t.Errorf("%s has the mode %v, want %v", file, info.Mode(), want)
 	}
@@ -56,7 +50,7 @@ func TestNewFile(t *testing.T) {
 	t.Parallel()
 	dir, at := t.TempDir(), time.Unix(1e9, 0)
 	file := filepath.Join(dir, "f")
-	must(t, safefile.WriteFile(file, safefile.WriteOptions{ModTime: at}, func(w io.Writer) error {
+	must.NoError(t, safefile.WriteFile(file, safefile.WriteOptions{ModTime: at}, func(w io.Writer) error {
 		_, err := io.WriteString(w, "new")
 		return err
 	}))
@@ -74,9 +68,10 @@ func TestLinksStay(t *testing.T) {
 		t.Skip("this user may not create symbolic links")
 	}
 	dir := t.TempDir()
-	must(t, os.MkdirAll(dir+"/a/b", 0o700), os.Symlink("a/b", dir+"/b"), os.Symlink("../f", dir+"/b/second"), os.Symlink(dir+"/b/second", dir+"/first"))
+	must.NoError(t, os.MkdirAll(dir+"/a/b", 0o700), os.Symlink("a/b", dir+"/b"))
+	must.NoError(t, os.Symlink("../f", dir+"/b/second"), os.Symlink(dir+"/b/second", dir+"/first"))
 	for _, text := range []string{"without a target", "with one"} {
-		must(t, write(dir+"/first", text))
+		must.NoError(t, write(dir+"/first", text))
 		expectText(t, dir+"/a/f", text)
 		expectNames(t, dir, "a", "b", "first")
 	}
@@ -85,7 +80,7 @@ func TestLinksStay(t *testing.T) {
 func TestFailureChangesNothing(t *testing.T) {
 	t.Parallel()
 	dir, failure := t.TempDir(), errors.New("midway")
-	must(t, write(dir+"/old", "old"))
+	must.NoError(t, write(dir+"/old", "old"))
 	for _, file := range []string{dir + "/old", dir + "/new"} {
 		err := safefile.WriteFile(file, safefile.WriteOptions{}, func(w io.Writer) error {
 			_, _ = io.WriteString(w, "half")
@@ -102,7 +97,7 @@ func TestFailureChangesNothing(t *testing.T) {
 func TestBadNamesFailBeforeWrite(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, write(dir+"/f", ""), os.Mkdir(dir+"/closed", 0o500))
+	must.NoError(t, write(dir+"/f", ""), os.Mkdir(dir+"/closed", 0o500))
 	cases := map[string]string{
 		dir:             "is not a regular file",
 		dir + "/none/":  `none" does not exist`,
@@ -110,7 +105,7 @@ func TestBadNamesFailBeforeWrite(t *testing.T) {
 	}
 	names := []string{"closed", "f"}
 	if runtime.GOOS != "windows" { // which has other errors, and no modes
-		must(t, os.Symlink("loop", dir+"/loop"))
+		must.NoError(t, os.Symlink("loop", dir+"/loop"))
 		names = append(names, "loop")
 		cases[""] = "no such file"
 		cases[dir+"/f/g"] = "f/g: not a directory"

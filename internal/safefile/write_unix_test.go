@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"kv/internal/safefile"
+	"kv/internal/test/must"
 )
 
 // If the test runs as root, the file is another user's.
@@ -22,8 +23,8 @@ func TestOwnerAndModeStay(t *testing.T) {
 	if uid == 0 {
 		uid, gid = 65532, 2000
 	}
-	must(t, write(file, "old"), os.Chown(file, uid, gid), os.Chmod(file, 0o644))
-	must(t, safefile.WriteFile(file, safefile.WriteOptions{}, func(w io.Writer) error {
+	must.NoError(t, write(file, "old"), os.Chown(file, uid, gid), os.Chmod(file, 0o644))
+	must.NoError(t, safefile.WriteFile(file, safefile.WriteOptions{}, func(w io.Writer) error {
 		_, err := io.WriteString(w, "new")
 		names, _ := filepath.Glob(filepath.Join(dir, ".kv-*"))
 		expectMode(t, names[0], 0o600)
@@ -42,11 +43,11 @@ func TestPipeIsWrittenInto(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	pipe, link := filepath.Join(dir, "pipe"), filepath.Join(dir, "link")
-	must(t, syscall.Mkfifo(pipe, 0o600), os.Chmod(pipe, 0o666), os.Symlink(pipe, link))
+	must.NoError(t, syscall.Mkfifo(pipe, 0o600), os.Chmod(pipe, 0o666), os.Symlink(pipe, link))
 	written := make(chan error)
 	go func() { written <- write(link, "text") }()
 	expectText(t, pipe, "text")
-	must(t, <-written)
+	must.NoError(t, <-written)
 	expectMode(t, pipe, fs.ModeNamedPipe|0o666)
 	expectNames(t, dir, "link", "pipe")
 }

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
+	"kv/internal/test/must"
 	"kv/node/bounds"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
@@ -191,7 +192,7 @@ func TestStalledConnectionIsClosed(t *testing.T) {
 		if _, err := stalled.Watch(t.Context(), &kvv1.WatchRequest{}); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "a message that is not read", func() (unsent bool) {
+		must.Eventually(t, "a message that is not read", func() (unsent bool) {
 			s.large.locked(func() { unsent = s.large.used > 1<<20 })
 			return unsent
 		})
@@ -279,16 +280,7 @@ func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(
 
 func (l *logBuffer) await(t *testing.T, text string) {
 	t.Helper()
-	await(t, text+" in the log", func() bool { return strings.Contains(l.String(), text) })
-}
-
-func await(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for began := time.Now(); !cond(); time.Sleep(time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Fatalf("timeout while waiting for %s", what)
-		}
-	}
+	must.Eventually(t, text+" in the log", func() bool { return strings.Contains(l.String(), text) })
 }
 
 // The large answers of a connection wait for each other, so a client that does not read leaves memory for others.

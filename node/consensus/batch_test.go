@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
@@ -287,7 +288,7 @@ func TestWriteThatWasReportedAsNotDoneIsNeverProposed(t *testing.T) {
 		}
 		start(t, b)
 		_, err := b.ProposeOwn(t.Context(), []byte{2})
-		must(t, err)
+		must.NoError(t, err)
 		if entry := <-e.proposed; entry[0] != 2 {
 			t.Errorf("command 1 was reported as not done, but the first entry has the commands %v", entry)
 		}

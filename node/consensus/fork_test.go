@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -38,12 +39,12 @@ func TestLeaderWithAForkedLogIsRefused(t *testing.T) {
 			for _, e := range entries {
 				e.AppendedAt = time.Unix(0, ownTime)
 			}
-			must(t, m.cfg.Stores.Vote.SetUint64([]byte("CurrentTerm"), 3))
-			must(t, m.cfg.Stores.Log.StoreLogs(entries))
+			must.NoError(t, m.cfg.Stores.Vote.SetUint64([]byte("CurrentTerm"), 3))
+			must.NoError(t, m.cfg.Stores.Log.StoreLogs(entries))
 			m.library.lineage.committed(entries)
 			m.start(t)
 			heartbeat := &kvv1.AppendEntriesRequest{Term: 3}
-			must(t, m.library.forks.CheckAppend(heartbeat))
+			must.NoError(t, m.library.forks.CheckAppend(heartbeat))
 
 			if check(m.library.forks) == nil {
 				t.Fatalf("the member follows a leader whose fork shows in %s", sign)
@@ -61,7 +62,7 @@ func TestEntriesThatWereCommittedBeforeTheStartAreNotOverwritten(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		m, entries := newMember(t, "n1"), []*raft.Log{{Index: 1, Term: 1}}
-		must(t, m.cfg.Stores.Log.StoreLogs(entries))
+		must.NoError(t, m.cfg.Stores.Log.StoreLogs(entries))
 		m.library.lineage.committed(entries)
 		m.library.lineage.note()
 		m.library.lineage.record = loadLineage(m.cfg.Stores, "c", m.cfg.Logger).record

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
@@ -25,7 +26,7 @@ func TestInstanceThatHasEndedConfirmsNoRead(t *testing.T) {
 		}
 		m.startLeading(t)
 		synctest.Wait()
-		must(t, m.library.replace())
+		must.NoError(t, m.library.replace())
 		if <-answers == nil {
 			t.Error("the member reports the term of an instance that has ended")
 		}
@@ -37,12 +38,12 @@ func TestNextInstanceGetsNoEntriesThatASnapshotReplaces(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "n1")
-		must(t, m.cfg.Stores.Log.StoreLogs(entriesOf(1, 1, 10)))
+		must.NoError(t, m.cfg.Stores.Log.StoreLogs(entriesOf(1, 1, 10)))
 		m.start(t)
 		state := fsm.New(fsm.Options{})
 		state.Apply(&raft.Log{Index: 5, Term: 2, Data: putCommand(t, "k")})
-		must(t, Seed(m.cfg.Stores, "n9@1", "n9@1", state))
-		must(t, m.library.replace())
+		must.NoError(t, Seed(m.cfg.Stores, "n9@1", "n9@1", state))
+		must.NoError(t, m.library.replace())
 		if index, term := m.LastEntry(); index != 5 || term != 2 {
 			t.Errorf("the member has entry 5 of term 2, but would vote as if it had entry %d of term %d", index, term)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 )
 
@@ -37,7 +38,7 @@ func TestFollowerMovesUnderLoad(t *testing.T) {
 				}
 				for range 50 {
 					for _, address := range []string{mover.ID, mover.Address} {
-						must(t, leader.SetServer(mover.ID, address))
+						must.NoError(t, leader.SetServer(mover.ID, address))
 						if got := leader.info.server(mover.ID); got.Address != address || !got.Voter {
 							t.Fatalf("after a move to %s, the configuration has %+v", address, got)
 						}
@@ -54,8 +55,8 @@ func addVoter(t *testing.T, leader *testMember, name string) Server {
 	m := newMember(t, name)
 	m.start(t)
 	s := Server{ID: m.cfg.ID, Address: m.cfg.Transport.Advertise}
-	must(t, leader.SetServer(s.ID, s.Address))
-	waitUntil(t, "the promotion", func() bool { return leader.Promote(s.ID) == nil })
-	must(t, leader.Connect(s))
+	must.NoError(t, leader.SetServer(s.ID, s.Address))
+	must.Eventually(t, "the promotion", func() bool { return leader.Promote(s.ID) == nil })
+	must.NoError(t, leader.Connect(s))
 	return s
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/internal/test/must"
 )
 
 // The tests in this file run the library alone. If one fails after an upgrade, the library
@@ -126,15 +128,6 @@ func startLibrary(t *testing.T, timeout time.Duration, fsm raft.FSM, stable raft
 	return r
 }
 
-func waitUntil(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timeout while waiting for %s", what)
-		}
-	}
-}
-
 // returns fails the test if do does not return.
 func returns(t *testing.T, what string, do func()) {
 	t.Helper()
@@ -152,7 +145,7 @@ func TestLibraryFuturesHaveShutdownCh(t *testing.T) {
 	t.Parallel()
 	fsm := blockingFSM{make(chan struct{})}
 	r := startLibrary(t, quick, fsm, raft.NewInmemStore(), newPeers(), "n1")
-	waitUntil(t, "the leader", func() bool { return r.State() == raft.Leader })
+	must.Eventually(t, "the leader", func() bool { return r.State() == raft.Leader })
 	shut := make(chan struct{})
 	future := answered(r.Apply(nil, 0), shut)
 	close(shut)
@@ -170,9 +163,9 @@ func TestLibraryCountsQueuedEntriesAsApplied(t *testing.T) {
 	t.Parallel()
 	fsm := blockingFSM{make(chan struct{})}
 	r := startLibrary(t, quick, fsm, raft.NewInmemStore(), newPeers(), "n1")
-	waitUntil(t, "the leader", func() bool { return r.State() == raft.Leader })
+	must.Eventually(t, "the leader", func() bool { return r.State() == raft.Leader })
 	future := r.Apply(nil, 0)
-	waitUntil(t, "an applied index that is too high", func() bool { return r.AppliedIndex() == r.LastIndex() })
+	must.Eventually(t, "an applied index that is too high", func() bool { return r.AppliedIndex() == r.LastIndex() })
 	close(fsm.blocked)
 	if err := future.Error(); err != nil || future.Index() != r.LastIndex() {
 		t.Errorf("entry %d of %d: %v", future.Index(), r.LastIndex(), err)
@@ -248,7 +241,7 @@ func TestLibraryGoroutinesMayExit(t *testing.T) {
 	t.Parallel()
 	votes := &failingVotes{InmemStore: raft.NewInmemStore(), instance: &instance{failed: make(chan struct{})}}
 	r := startLibrary(t, quick, unblocked(), votes, newPeers(), "n1", "n2")
-	waitUntil(t, "a vote", votes.failed.Load)
+	must.Eventually(t, "a vote", votes.failed.Load)
 	returns(t, "Shutdown", func() { _ = r.Shutdown().Error() })
 }
 
@@ -348,7 +341,7 @@ func TestLibraryTransferMayNeverEnd(t *testing.T) {
 	}()
 	leads := func() bool { return r.State() == raft.Leader }
 	for began := time.Now(); time.Since(began) < time.Minute; { // whether it happens depends on the library's select
-		waitUntil(t, "the leader", leads)
+		must.Eventually(t, "the leader", leads)
 		for range 2 { // the second one waits for the channel that the first one has filled
 			_ = r.LeadershipTransferToServer("n3", "n3").Error() // a timeout, or nil if the leader's lease ends first
 		}
@@ -360,7 +353,7 @@ func TestLibraryTransferMayNeverEnd(t *testing.T) {
 		close(hang)
 		hang = make(chan struct{})
 		mu.Unlock()
-		waitUntil(t, "the leader to be elected again", leads)
+		must.Eventually(t, "the leader to be elected again", leads)
 		rejected := time.Now()
 		for errors.Is(r.Apply(nil, 0).Error(), raft.ErrLeadershipTransferInProgress) {
 			if time.Since(rejected) > 10*quick {
@@ -391,7 +384,7 @@ func TestLibraryVerifiesLeadersByOldAnswers(t *testing.T) {
 	// The leader must keep its leadership while its messages are held.
 	r := startLibrary(t, 10*time.Second, unblocked(), raft.NewInmemStore(), p, "n1", "n2")
 	p.request(t, &raft.TimeoutNowRequest{RPCHeader: p.header()}, nil)
-	waitUntil(t, "the leader", func() bool { return r.State() == raft.Leader })
+	must.Eventually(t, "the leader", func() bool { return r.State() == raft.Leader })
 	if err := r.Apply(nil, 0).Error(); err != nil {
 		t.Fatal(err)
 	}

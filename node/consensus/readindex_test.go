@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -26,15 +27,15 @@ func TestLearnerConfirmsNoRead(t *testing.T) {
 			m.cfg.HeartbeatTimeout, m.cfg.ElectionTimeout = 10*time.Second, 10*time.Second // n1 must not step down
 			m.start(t)
 		}
-		waitUntil(t, "the leader to be ready", func() bool { return leader.AwaitReadIndex(t.Context()) == nil })
+		must.Eventually(t, "the leader to be ready", func() bool { return leader.AwaitReadIndex(t.Context()) == nil })
 		for _, m := range []*testMember{voter, learner} {
 			if err := leader.SetServer(m.cfg.ID, m.cfg.Transport.Advertise); err != nil {
 				t.Fatal(err)
 			}
 		}
-		waitUntil(t, "the promotion", func() bool { return leader.Promote(voter.cfg.ID) == nil })
+		must.Eventually(t, "the promotion", func() bool { return leader.Promote(voter.cfg.ID) == nil })
 		leader.put(t, "k")
-		waitUntil(t, "a read at the learner", func() bool { return learner.AwaitReadIndex(t.Context()) == nil })
+		must.Eventually(t, "a read at the learner", func() bool { return learner.AwaitReadIndex(t.Context()) == nil })
 
 		if err := learner.ConfirmLeader(t.Context()); !errors.Is(err, kverr.ErrNotLeader) {
 			t.Errorf("the learner may answer what only the leader knows: %v", err)
@@ -67,7 +68,7 @@ func TestReadNeedsAMajorityInTheLeadersTerm(t *testing.T) {
 				}
 				for read, err := range m.readEverywhere(t.Context(), followers) {
 					if left > voters/2 {
-						must(t, err)
+						must.NoError(t, err)
 					} else if !errors.Is(err, kverr.ErrNoQuorum) {
 						t.Errorf("only %d of %d voters are in the leader's term, so %s may be stale; its error is %v",
 							left, voters, read, err)
@@ -84,12 +85,12 @@ func TestNewLeaderConfirmsNoReadBeforeItHasCommitted(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "n1")
 		followers := m.withFollowers(t, 2, 0)
-		must(t, m.cfg.Stores.Log.StoreLog(&raft.Log{Index: 2, Term: 1, Data: putCommand(t, "k")}))
+		must.NoError(t, m.cfg.Stores.Log.StoreLog(&raft.Log{Index: 2, Term: 1, Data: putCommand(t, "k")}))
 		for _, f := range followers {
 			f.storesNothing.Store(true)
 		}
 		m.start(t)
-		waitUntil(t, "the election", m.IsLeader)
+		must.Eventually(t, "the election", m.IsLeader)
 		for read, err := range m.readEverywhere(t.Context(), followers) {
 			if !errors.Is(err, kverr.ErrNoLeader) {
 				t.Errorf("%s would miss a write of the previous term; its error is %v", read, err)
@@ -133,7 +134,7 @@ func TestReadWaitsUntilAllCommittedEntriesAreApplied(t *testing.T) {
 			}
 			cancel()
 		}
-		must(t, m.AwaitReadIndex(t.Context()))
+		must.NoError(t, m.AwaitReadIndex(t.Context()))
 		if applied := m.library.applier.applied(); applied < committed {
 			t.Errorf("a read sees entry %d, but entry %d was committed before it began", applied, committed)
 		}
@@ -146,7 +147,7 @@ func TestWaitForAnEntryEndsRightAfterItIsApplied(t *testing.T) {
 		m := newMember(t, "n1")
 		time.AfterFunc(time.Second, func() { m.library.applier.ApplyBatch(entriesOf(1, 1, 3)) })
 		state, _, err := m.StateAt(t.Context(), 2)
-		must(t, err)
+		must.NoError(t, err)
 		defer state.Release()
 		if index, _ := state.Applied(); index != 2 {
 			t.Errorf("the wait for entry 2 has ended with the state of entry %d", index)

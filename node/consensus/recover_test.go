@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 )
 
@@ -19,11 +20,11 @@ func TestRecoveryReusesNoTermAndNoRevision(t *testing.T) {
 		var earlier uint64
 		for range 2 {
 			stores := newMember(t, "n1").cfg.Stores
-			must(t, stores.Vote.SetUint64([]byte("CurrentTerm"), votedIn))
-			must(t, stores.Log.StoreLog(&raft.Log{Index: 1, Term: 1, Data: putCommand(t, "k")}))
+			must.NoError(t, stores.Vote.SetUint64([]byte("CurrentTerm"), votedIn))
+			must.NoError(t, stores.Log.StoreLog(&raft.Log{Index: 1, Term: 1, Data: putCommand(t, "k")}))
 			survivor, err := ReadSurvivor(stores)
-			must(t, err)
-			must(t, survivor.Recover("n1@1", "new", "kv"))
+			must.NoError(t, err)
+			must.NoError(t, survivor.Recover("n1@1", "new", "kv"))
 
 			if _, term := survivor.State.Applied(); term <= votedIn {
 				t.Errorf("the new cluster begins in term %d, but the old one has reached term %d", term, votedIn)

@@ -10,18 +10,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	"kv/node/replication"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // scriptedTerm is the term in which a member leads its scripted followers.
 const scriptedTerm = 2
@@ -69,7 +63,7 @@ func (f *scriptedFollower) answer(request any) (any, error) {
 func newScriptedFollower(t *testing.T, name string) (*scriptedFollower, raft.Server) {
 	t.Helper()
 	listener, err := testsched.TCP(t).Listen("127.0.0.1:0")
-	must(t, err)
+	must.NoError(t, err)
 	id, address := raft.ServerID(ServerID(name, "1")), raft.ServerAddress(listener.Addr().String())
 	f := new(scriptedFollower)
 	f.term.Store(scriptedTerm)
@@ -80,7 +74,7 @@ func newScriptedFollower(t *testing.T, name string) (*scriptedFollower, raft.Ser
 		ClusterID: "c", LocalID: id, Advertise: string(address), Listener: listener, TCP: testsched.TCP(t),
 		Handler: f, Replicator: replicator,
 	})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(f.transport.Close)
 	go func() {
 		for {
@@ -107,8 +101,8 @@ func (m *testMember) withFollowers(t *testing.T, voters, learners int) (follower
 		followers, servers = append(followers, follower), append(servers, server)
 	}
 	data := raft.EncodeConfiguration(raft.Configuration{Servers: servers})
-	must(t, m.cfg.Stores.Vote.SetUint64([]byte("CurrentTerm"), 1))
-	must(t, m.cfg.Stores.Log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: data}))
+	must.NoError(t, m.cfg.Stores.Vote.SetUint64([]byte("CurrentTerm"), 1))
+	must.NoError(t, m.cfg.Stores.Log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: data}))
 	return followers
 }
 
@@ -116,9 +110,9 @@ func (m *testMember) withFollowers(t *testing.T, voters, learners int) (follower
 func (m *testMember) startLeading(t *testing.T) {
 	t.Helper()
 	m.start(t)
-	waitUntil(t, "the leader to be ready", func() bool { return m.AwaitReadIndex(t.Context()) == nil })
+	must.Eventually(t, "the leader to be ready", func() bool { return m.AwaitReadIndex(t.Context()) == nil })
 	for _, s := range m.Servers()[1:] {
-		waitUntil(t, "the log at "+s.ID, func() bool { return m.Follower(s.ID).Match == m.Status().LastIndex })
+		must.Eventually(t, "the log at "+s.ID, func() bool { return m.Follower(s.ID).Match == m.Status().LastIndex })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	"kv/node/speed"
 	"kv/node/storage"
@@ -32,7 +33,7 @@ func TestOnlyAQuickCandidateYieldsToARefusingVoter(t *testing.T) {
 		}}).Error(); err != nil {
 			t.Fatal(err)
 		}
-		waitUntil(t, "n1 to campaign", func() bool { return r.State() == raft.Candidate })
+		must.Eventually(t, "n1 to campaign", func() bool { return r.State() == raft.Candidate })
 
 		syncIn := func(took time.Duration) {
 			t.Helper()
@@ -58,7 +59,7 @@ func TestOnlyAQuickCandidateYieldsToARefusingVoter(t *testing.T) {
 		syncIn(speed.SyncLimit)
 		wantHoldsOff(true, "slow")
 		syncIn(0)
-		waitUntil(t, "the slow sync to be forgotten", func() bool { return m.cfg.Stores.SlowSync() == 0 })
+		must.Eventually(t, "the slow sync to be forgotten", func() bool { return m.cfg.Stores.SlowSync() == 0 })
 		wantHoldsOff(false, "recovered")
 	})
 }

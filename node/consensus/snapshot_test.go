@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 )
 
@@ -17,8 +18,8 @@ func newFollower(t *testing.T) (*testMember, remoteLeader) {
 	m := newMember(t, "n1")
 	m.start(t)
 	leader := leaderOf(t, m)
-	waitUntil(t, "the first entries", func() bool { return leader.append(t, 1, 0, 0, 10, 10) })
-	waitUntil(t, "them to be applied", func() bool { return m.library.applier.applied() == 10 })
+	must.Eventually(t, "the first entries", func() bool { return leader.append(t, 1, 0, 0, 10, 10) })
+	must.Eventually(t, "them to be applied", func() bool { return m.library.applier.applied() == 10 })
 	return m, leader
 }
 
@@ -66,7 +67,10 @@ func TestRepeatedRequestAfterInstalledSnapshot(t *testing.T) {
 	m := newMember(t, "n1")
 	m.start(t)
 	leader := leaderOf(t, m)
-	waitUntil(t, "the snapshot", func() bool { leader.install(t, 1, 5, 5); return m.library.applier.applied() == 5 })
+	must.Eventually(t, "the snapshot", func() bool {
+		leader.install(t, 1, 5, 5)
+		return m.library.applier.applied() == 5
+	})
 	for range 2 {
 		if !leader.append(t, 1, 5, 1, 8, 0) {
 			t.Error("the entries after the snapshot are rejected")
@@ -75,7 +79,7 @@ func TestRepeatedRequestAfterInstalledSnapshot(t *testing.T) {
 	if !leader.append(t, 2, 5, 1, 6, 6) {
 		t.Error("another leader's entries are rejected")
 	}
-	waitUntil(t, "them to be applied", func() bool { return m.library.applier.applied() == 6 })
+	must.Eventually(t, "them to be applied", func() bool { return m.library.applier.applied() == 6 })
 	if first, last := mustBounds(t, m); first != 6 || last != 6 {
 		t.Errorf("the log has the entries %d to %d", first, last)
 	}
@@ -93,7 +97,7 @@ func TestOlderSnapshotIsNotInstalled(t *testing.T) {
 	if !leader.append(t, 1, 5, 1, 12, 12) {
 		t.Error("the entries after the snapshot are rejected")
 	}
-	waitUntil(t, "them to be applied", func() bool { return m.library.applier.applied() == 12 })
+	must.Eventually(t, "them to be applied", func() bool { return m.library.applier.applied() == 12 })
 }
 
 // A snapshot hides none of the applied entries that a leader lacks.
@@ -115,7 +119,10 @@ func TestOverwritingEntriesInASnapshot(t *testing.T) {
 		m := newMember(t, "n1")
 		m.start(t)
 		leader := leaderOf(t, m)
-		waitUntil(t, "the snapshot", func() bool { leader.install(t, 1, 5, 5); return m.library.applier.applied() == 5 })
+		must.Eventually(t, "the snapshot", func() bool {
+			leader.install(t, 1, 5, 5)
+			return m.library.applier.applied() == 5
+		})
 		if !leader.append(t, 1, 5, 1, 8, 0) {
 			t.Fatal("the entries after the snapshot are rejected")
 		}
@@ -138,7 +145,7 @@ func TestSnapshotAheadOfIndex(t *testing.T) {
 	if !leader.append(t, 2, 15, 2, 22, 22) {
 		t.Error("the entries after the snapshot are rejected")
 	}
-	waitUntil(t, "them to be applied", func() bool { return m.library.applier.applied() == 22 })
+	must.Eventually(t, "them to be applied", func() bool { return m.library.applier.applied() == 22 })
 	select {
 	case err := <-m.failed:
 		t.Errorf("the member failed: %v", err)
@@ -183,8 +190,8 @@ func TestNoEntryFollowsASnapshotThatWasNotApplied(t *testing.T) {
 		m := newMember(t, "n1")
 		m.start(t)
 		sink, err := m.cfg.Stores.Snapshots.Create(raft.SnapshotVersionMax, 5, 1, raft.Configuration{}, 1, nil)
-		must(t, err)
-		must(t, sink.Close())
+		must.NoError(t, err)
+		must.NoError(t, sink.Close())
 		if leaderOf(t, m).append(t, 1, 5, 1, 6, 0) {
 			t.Error("the member confirms entry 6, although its state lacks the entries 1 to 5")
 		}
@@ -233,10 +240,10 @@ func TestInstallationWaitsUntilOwnSnapshotIsRecorded(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		m, leader := newFollower(t)
 		own, err := m.library.applier.Snapshot()
-		must(t, err)
+		must.NoError(t, err)
 		sink, err := m.cfg.Stores.Snapshots.Create(raft.SnapshotVersionMax, 10, 1, raft.Configuration{}, 1, nil)
-		must(t, err)
-		must(t, own.Persist(sink))
+		must.NoError(t, err)
+		must.NoError(t, own.Persist(sink))
 		var installing sync.WaitGroup
 		installing.Go(func() { leader.install(t, 1, 20, 20) })
 		time.Sleep(100 * time.Millisecond)

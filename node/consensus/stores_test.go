@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/fsm"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
@@ -48,7 +49,7 @@ func (m *testMember) askForVote(t *testing.T, candidate string, term uint64) boo
 	resp, err := m.library.replicator.HandleVote(t.Context(), &kvv1.RequestVoteRequest{
 		Caller: caller, Term: term, LastLogIndex: 100, LastLogTerm: term - 1, LeadershipTransfer: true,
 	})
-	must(t, err)
+	must.NoError(t, err)
 	return resp.GetGranted()
 }
 
@@ -73,7 +74,7 @@ func TestLeaderSyncsItsLogBeforeItEntersALaterTerm(t *testing.T) {
 		m.startLeading(t)
 		index := m.Status().LastIndex + 1
 		m.library.propose(putCommand(t, "k"))
-		waitUntil(t, "the entry", func() bool { return m.Status().LastIndex == index })
+		must.Eventually(t, "the entry", func() bool { return m.Status().LastIndex == index })
 		if !leaderOf(t, m).append(t, scriptedTerm+1, index, scriptedTerm, index, 0) {
 			t.Fatal("the next leader is rejected")
 		}
@@ -129,9 +130,9 @@ func TestTermSurvivesARestart(t *testing.T) {
 		} {
 			term++
 			c.send()
-			must(t, m.library.replace())
+			must.NoError(t, m.library.replace())
 			resp, err := handler{m.Consensus}.Confirm(t.Context(), &kvv1.ConfirmRequest{Term: term - 1})
-			must(t, err)
+			must.NoError(t, err)
 			if resp.GetTerm() != term {
 				t.Errorf("%s brought term %d, but the restarted member reports %d", c.message, term, resp.GetTerm())
 			}
@@ -152,7 +153,7 @@ func TestMemberVotesOnceInATerm(t *testing.T) {
 			if m.askForVote(t, "n3", term) {
 				t.Errorf("two candidates have got the vote of term %d", term)
 			}
-			must(t, m.library.replace())
+			must.NoError(t, m.library.replace())
 			if m.askForVote(t, "n3", term) {
 				t.Errorf("after a restart, a second candidate has got the vote of term %d", term)
 			}
@@ -195,6 +196,6 @@ func TestEmptyLogContinuesRightAfterTheSnapshot(t *testing.T) {
 		if log.StoreLogs(entriesOf(1, 7, 8)) == nil {
 			t.Fatal("entry 6 is in neither the snapshot nor the log")
 		}
-		must(t, log.StoreLogs(entriesOf(1, 6, 8)))
+		must.NoError(t, log.StoreLogs(entriesOf(1, 6, 8)))
 	})
 }

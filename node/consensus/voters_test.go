@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	"kv/proto/kverr"
 )
@@ -24,7 +25,7 @@ func TestMajorityNeverComesToDependOnAMemberThatStoresNothing(t *testing.T) {
 		if err := m.CheckRemoval(t.Context(), "n2@1", "remove"); !errors.Is(err, kverr.ErrUnsafeRemoval) {
 			t.Errorf("without n2 no majority stores entries, but the check of its removal returns %v", err)
 		}
-		must(t, m.CheckRemoval(t.Context(), "n3@1", "remove"))
+		must.NoError(t, m.CheckRemoval(t.Context(), "n3@1", "remove"))
 		defer time.AfterFunc(time.Second, m.Close).Stop() // ends the wait for a promotion that cannot be committed
 		if err := m.Promote("n4@1"); !errors.Is(err, kverr.ErrNodeUnreachable) {
 			t.Errorf("n4 stores no entries, but its promotion was not refused: %v", err)
@@ -40,7 +41,7 @@ func TestLearnerIsPromotedOnlyIfItKnowsAllVoters(t *testing.T) {
 		followers := m.withFollowers(t, 0, 2)
 		m.startLeading(t)
 		followers[1].storesNothing.Store(true)
-		must(t, m.Promote("n2@1"))
+		must.NoError(t, m.Promote("n2@1"))
 		if err := m.Promote("n3@1"); !errors.Is(err, kverr.ErrNodeUnreachable) {
 			t.Errorf("n3 does not know that n2 votes, but its promotion was not refused: %v", err)
 		}

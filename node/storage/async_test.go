@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/internal/test/must"
 )
 
 // hanging is a disk whose next sync, once armed, waits for what comes from answer.
@@ -114,8 +116,8 @@ func TestWithdrawnEntriesAreNeverRead(t *testing.T) {
 	t.Parallel()
 	for _, cacheBytes := range []int64{-1, 3 * entryOverhead, 1 << 20} {
 		l := mustOpen(t, t.TempDir(), Options{SegmentBytes: 4096, CacheBytes: cacheBytes})
-		must(t, l.StoreLogsAsync(batch(1, 1, 5, 0)))
-		must(t, l.DeleteRange(4, 5))
+		must.NoError(t, l.StoreLogsAsync(batch(1, 1, 5, 0)))
+		must.NoError(t, l.DeleteRange(4, 5))
 		store(t, l, entry(4, 2, 0))
 		if !equal(contents(t, l), append(batch(1, 1, 3, 0), entry(4, 2, 0))) {
 			t.Errorf("with a cache of %d bytes, the log returns other entries than those that are left", cacheBytes)

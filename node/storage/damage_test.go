@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 )
 
@@ -193,11 +194,11 @@ func TestZeroedSectorInsideTheLogIsNotItsEnd(t *testing.T) {
 	l := mustOpen(t, dir, small)
 	store(t, l, entry(1, 1, 10))
 	store(t, l, batch(2, 1, 2, 1200)...)
-	must(t, l.DeleteRange(3, 3)) // the last frame of the first segment
+	must.NoError(t, l.DeleteRange(3, 3)) // the last frame of the first segment
 	store(t, l, entry(3, 2, 10))
 	store(t, l, entry(4, 2, 1200))
 	store(t, l, entry(5, 2, 10))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	whole := files(t, dir)
 	for _, s := range l.segments {
 		end := s.end.Load()
@@ -222,7 +223,7 @@ func expectRefusal(t *testing.T, damage string, image map[string][]byte) {
 	switch {
 	case err == nil:
 		t.Errorf("%s: synced entries are lost without notice; the log opens with %s", damage, span(contents(t, l)))
-		must(t, l.Close())
+		must.NoError(t, l.Close())
 	case !errors.Is(err, ErrCorrupt):
 		t.Errorf("%s: %v", damage, err)
 	case !maps.EqualFunc(files(t, dir), image, bytes.Equal):
@@ -236,7 +237,7 @@ func TestOnlyTheLastSegmentMayBeTorn(t *testing.T) {
 	l := mustOpen(t, dir, small)
 	store(t, l, entry(1, 1, 3000))
 	store(t, l, entry(2, 1, 3000))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	image := files(t, dir)
 	clear(image[segmentName(1)][2*sector : 3*sector])
 	expectRefusal(t, "zeros in the only entry of the first segment", image)
@@ -250,8 +251,8 @@ func TestLogWithAMissingFrameIsRefused(t *testing.T) {
 	for _, e := range batch(1, 1, 4, 10) { // entry n is in sector n
 		store(t, l, e)
 	}
-	must(t, l.DeleteRange(1, 1))
-	must(t, l.Close())
+	must.NoError(t, l.DeleteRange(1, 1))
+	must.NoError(t, l.Close())
 
 	image := files(t, dir)
 	data := image[segmentName(1)]
@@ -267,9 +268,9 @@ func TestSegmentUnderAnotherNameIsRefused(t *testing.T) {
 	l := mustOpen(t, dir, roomy)
 	store(t, l, entry(1, 1, 10))
 	old := files(t, dir)[segmentName(1)]
-	must(t, l.DeleteRange(1, 1))
+	must.NoError(t, l.DeleteRange(1, 1))
 	store(t, l, entry(1, 2, 10))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	image := files(t, dir)
 	image[segmentName(2)] = old
 	expectRefusal(t, "an old segment in place of the last one", image)
@@ -281,7 +282,7 @@ func TestTornFrameIsClearedAtTheStart(t *testing.T) {
 	dir := t.TempDir()
 	l := mustOpen(t, dir, small)
 	store(t, l, entry(1, 1, 1200))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	image := files(t, dir)
 	clear(image[segmentName(1)][sector : 2*sector])
 	put(t, dir, image)
@@ -289,7 +290,7 @@ func TestTornFrameIsClearedAtTheStart(t *testing.T) {
 	l = mustOpen(t, dir, small)
 	want := batch(1, 2, 1, 10)
 	store(t, l, want...)
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	if found := contents(t, mustOpen(t, dir, small)); !equal(found, want) {
 		t.Errorf("the log has %s, but %s was synced", span(found), span(want))
 	}
@@ -301,7 +302,7 @@ func TestLogWithoutItsMetaFileIsNotTakenForANewOne(t *testing.T) {
 	dir := t.TempDir()
 	l := mustOpen(t, dir, small)
 	store(t, l, entry(1, 1, 10))
-	must(t, l.Close())
+	must.NoError(t, l.Close())
 	first := segmentName(1)
 	expectRefusal(t, "only the first segment is left", map[string][]byte{first: files(t, dir)[first]})
 }
@@ -314,7 +315,7 @@ func TestLostEntryBeforeAnEmptySegmentIsNoticed(t *testing.T) {
 	store(t, l, entry(1, 1, 10))
 	store(t, l, entry(2, 1, 10))
 	_, err := l.startSegment(func(*logMeta) {}, 3)
-	must(t, errors.Join(err, l.Close()))
+	must.NoError(t, errors.Join(err, l.Close()))
 	damaged := files(t, dir)
 	clear(damaged[segmentName(1)][l.entries[1].frame:])
 	expectRefusal(t, "zeros in place of entry 2", damaged)
@@ -332,9 +333,9 @@ func TestMisplacedEntryIsNotReturnedForAnother(t *testing.T) {
 		l.cache.keep(0)
 		misplaced := make([]byte, sector)
 		_, err := l.active().file.ReadAt(misplaced, l.entries[0].frame)
-		must(t, err)
+		must.NoError(t, err)
 		_, err = l.active().file.WriteAt(misplaced, l.entries[1].frame)
-		must(t, err)
+		must.NoError(t, err)
 
 		var got raft.Log
 		if err := get(l, 2, &got); !errors.Is(err, ErrCorrupt) {

@@ -9,17 +9,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"kv/internal/test/must"
 )
 
 // roomy makes segments in which a few entries leave the preallocator idle, so that only the test uses the disk.
 var roomy = Options{SegmentBytes: growBytes/2 + 16*sector}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // pageCache records the changes to a data directory that no sync has covered yet.
 type pageCache struct {
@@ -64,7 +59,7 @@ func (c *pageCache) hook(op DiskOp) (func(error) error, error) {
 // expectDurable checks the result of a call, and that a power cut would lose nothing now.
 func (c *pageCache) expectDurable(call string, err error) {
 	c.t.Helper()
-	must(c.t, err)
+	must.NoError(c.t, err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.changes) > 0 {
@@ -84,25 +79,25 @@ func TestEveryChangeIsDurableWhenItsCallReturns(t *testing.T) {
 		c.expectDurable("WriteFile", d.WriteFile("mark", []byte("text")))
 		c.expectDurable("RemoveFile", d.RemoveFile("mark"))
 		s, err := d.OpenStores(roomy)
-		must(t, err)
+		must.NoError(t, err)
 		defer s.Close()
 		c.expectDurable("OpenStores", nil)
 
 		c.expectDurable("storing a term", s.Vote.SetUint64([]byte(keyCurrentTerm), 1))
 		c.expectDurable("storing a vote", ballot{2, 2, "n1"}.store(s.Vote))
 		c.expectDurable("SetSummary", s.Lineage.SetSummary([]byte("summary")))
-		must(t, s.Lineage.SetCommitted([]byte("committed")))
+		must.NoError(t, s.Lineage.SetCommitted([]byte("committed")))
 		c.expectDurable("SyncCommitted", s.Lineage.SyncCommitted())
 
 		c.expectDurable("StoreLog", s.Log.StoreLog(entry(1, 1, 10)))
 		c.expectDurable("StoreLogs", s.Log.StoreLogs(batch(2, 1, 3, 10)))
-		must(t, s.Log.StoreLogsAsync(batch(5, 1, 1, 10)))
+		must.NoError(t, s.Log.StoreLogsAsync(batch(5, 1, 1, 10)))
 		c.expectDurable("Sync", s.Log.Sync())
 		c.expectDurable("removing the last entry", s.Log.DeleteRange(5, 5))
 		c.expectDurable("closing a snapshot", storeSnapshot(t, s, 9))
 		c.expectDurable("removing the first entry", s.Log.DeleteRange(1, 1))
 		c.expectDurable("removing all entries", s.Log.DeleteRange(2, 4))
-		must(t, s.Log.StoreLogsAsync(batch(10, 1, 1, 10)))
+		must.NoError(t, s.Log.StoreLogsAsync(batch(10, 1, 1, 10)))
 		c.expectDurable("Close", s.Close())
 		c.expectDurable("DiscardStores", d.DiscardStores())
 	})
@@ -120,9 +115,9 @@ func TestFrameIsDurableBeforeTheNextOneIsWritten(t *testing.T) {
 			return nil
 		}))
 		watching = true
-		must(t, l.StoreLogsAsync(batch(1, 1, 1, 10)))
-		must(t, l.StoreLogsAsync(batch(2, 1, 1, 10)))
-		must(t, l.DeleteRange(2, 2))
+		must.NoError(t, l.StoreLogsAsync(batch(1, 1, 1, 10)))
+		must.NoError(t, l.StoreLogsAsync(batch(2, 1, 1, 10)))
+		must.NoError(t, l.DeleteRange(2, 2))
 	})
 }
 
@@ -188,7 +183,7 @@ func TestLogThatWasReadAtTheStartSurvivesAPowerCut(t *testing.T) {
 			if err := c.change(l); !errors.Is(err, errKilled) {
 				t.Fatalf("%s: sync %d has failed, but the result is %v", name, failing, err)
 			}
-			must(t, l.Close())
+			must.NoError(t, l.Close())
 
 			seen := contents(t, mustOpen(t, dir, roomy, d.hook))
 			if left := contents(t, mustOpen(t, d.afterPowerCut(t), roomy)); !equal(left, seen) {
@@ -207,7 +202,7 @@ func TestVoteThatWasReadAtTheStartSurvivesAPowerCut(t *testing.T) {
 	if err := (ballot{2, 2, "n1"}).store(s); !errors.Is(err, errKilled) {
 		t.Fatalf("the sync has failed, but the result is %v", err)
 	}
-	must(t, s.Close())
+	must.NoError(t, s.Close())
 
 	seen := read(t, mustOpenVote(t, path, Options{}, d.hook))
 	if left := read(t, mustOpenVote(t, filepath.Join(d.afterPowerCut(t), voteFile), Options{})); left != seen {
@@ -228,18 +223,18 @@ func TestSnapshotIsDurableBeforeItReplacesTheLogAtTheStart(t *testing.T) {
 			killed = op.Kind == Rename && filepath.Base(filepath.Dir(op.To)) == snapshotsDir
 			return nil
 		}))
-		must(t, err)
+		must.NoError(t, err)
 		defer d.Close()
 		s := newStores(t, d, roomy)
 		store(t, s.Log, batch(1, 1, 3, 10)...)
 		if err := storeSnapshot(t, s, 9); !errors.Is(err, errKilled) {
 			t.Fatalf("the snapshot was not interrupted: %v", err)
 		}
-		must(t, s.Close())
+		must.NoError(t, s.Close())
 
 		killed = false
 		s, err = d.OpenStores(roomy)
-		must(t, err)
+		must.NoError(t, err)
 		defer s.Close()
 		if left := contents(t, s.Log); len(left) > 0 {
 			t.Errorf("the snapshot has not replaced the entries %s", span(left))

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/internal/test/must"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -17,8 +18,10 @@ func newMember(t *testing.T, term uint64) (*Dir, *Stores) {
 	t.Helper()
 	d := openDir(t, t.TempDir())
 	s := newStores(t, d, small)
-	must(t, d.SaveIdentity(Identity{Name: "n1", Incarnation: "new", ClusterID: "c", SeedPeers: []Peer{{ID: "n0@1"}}}))
-	must(t, s.Vote.SetUint64([]byte(keyCurrentTerm), term))
+	must.NoError(t, d.SaveIdentity(Identity{
+		Name: "n1", Incarnation: "new", ClusterID: "c", SeedPeers: []Peer{{ID: "n0@1"}},
+	}))
+	must.NoError(t, s.Vote.SetUint64([]byte(keyCurrentTerm), term))
 	return d, s
 }
 
@@ -56,14 +59,14 @@ func TestOnlyProofOfALossIsRefused(t *testing.T) {
 		},
 	} {
 		d, s := newMember(t, c.term)
-		must(t, s.Log.StoreLogs(batch(1, 2, c.entries, 10)))
+		must.NoError(t, s.Log.StoreLogs(batch(1, 2, c.entries, 10)))
 		committed, committedErr := proto.Marshal(c.committed)
 		summary, summaryErr := proto.Marshal(c.summary)
-		must(t, errors.Join(committedErr, summaryErr, s.Lineage.SetCommitted(committed), s.Lineage.SetSummary(summary)))
-		must(t, s.Close())
+		must.NoError(t, committedErr, summaryErr, s.Lineage.SetCommitted(committed), s.Lineage.SetSummary(summary))
+		must.NoError(t, s.Close())
 		s, err := d.OpenStores(small)
 		if err == nil {
-			must(t, s.Close())
+			must.NoError(t, s.Close())
 		}
 		if c.refused != errors.Is(err, ErrCorrupt) || (!c.refused && err != nil) {
 			t.Errorf("%s: the error is %v", name, err)
@@ -77,7 +80,7 @@ func TestIdentityFromBeforeTheFirstSnapshot(t *testing.T) {
 	d, s := newMember(t, 1)
 	writeSnapshot(t, s.Snapshots, 5, 1, nil)
 	for _, isRestoring := range []bool{false, true} {
-		must(t, d.SaveIdentity(Identity{Name: "n1", Restoring: isRestoring}))
+		must.NoError(t, d.SaveIdentity(Identity{Name: "n1", Restoring: isRestoring}))
 		if _, err := d.Identity(); errors.Is(err, ErrCorrupt) == isRestoring {
 			t.Errorf("restoring %v: the error is %v", isRestoring, err)
 		}
@@ -99,13 +102,13 @@ func writeSegments(t *testing.T, s *Stores) {
 func expectLeft(t *testing.T, d *Dir, first, last uint64) {
 	t.Helper()
 	s, err := d.ReadStores(small)
-	must(t, err)
+	must.NoError(t, err)
 	if s.Lost == nil {
 		t.Error("no loss is found")
 	}
-	must(t, errors.Join(s.Repair(), s.Close()))
+	must.NoError(t, errors.Join(s.Repair(), s.Close()))
 	s, err = d.OpenStores(small)
-	must(t, err)
+	must.NoError(t, err)
 	defer s.Close()
 	if got := contents(t, s.Log); !equal(got, batch(first, 1, int(last+1-first), 10)) {
 		t.Errorf("the log has %s, want %d to %d", span(got), first, last)
@@ -137,7 +140,7 @@ func TestWhatIsLeftOfALog(t *testing.T) {
 			if c.snapshot > 0 {
 				writeSnapshot(t, s.Snapshots, c.snapshot, 1, nil)
 			}
-			must(t, s.Close())
+			must.NoError(t, s.Close())
 			dir := filepath.Join(d.Path(), logDir)
 			log := files(t, dir)
 			c.damage(log)
@@ -157,16 +160,16 @@ func TestCopyOfARunningMemberCanBeRecovered(t *testing.T) {
 		store(t, s.Log, entry(index, 1, 10))
 		if index%15 == 0 {
 			snapshots = append(snapshots, writeSnapshot(t, s.Snapshots, index, 1, nil))
-			must(t, s.Log.DeleteRange(1, index-1))
+			must.NoError(t, s.Log.DeleteRange(1, index-1))
 		}
 		moments = append(moments, files(t, filepath.Join(d.Path(), logDir)))
 	}
-	must(t, s.Close())
+	must.NoError(t, s.Close())
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
 	for round := range 300 {
 		if round > 0 && round%100 == 0 { // it has copied the snapshots earlier
-			must(t, os.RemoveAll(filepath.Join(d.Path(), snapshotsDir, snapshots[2-round/100])))
+			must.NoError(t, os.RemoveAll(filepath.Join(d.Path(), snapshotsDir, snapshots[2-round/100])))
 		}
 		copied := map[string][]byte{logMetaFile: moments[random.IntN(len(moments))][logMetaFile]}
 		for n := range uint64(8) {
@@ -180,7 +183,7 @@ func TestCopyOfARunningMemberCanBeRecovered(t *testing.T) {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		read := contents(t, left.Log)
-		must(t, errors.Join(left.Repair(), left.Close()))
+		must.NoError(t, errors.Join(left.Repair(), left.Close()))
 		repaired, err := d.OpenStores(small)
 		if err != nil {
 			t.Fatalf("seed %d, after the repair: %v", seed, err)
@@ -188,6 +191,6 @@ func TestCopyOfARunningMemberCanBeRecovered(t *testing.T) {
 		if kept := contents(t, repaired.Log); !equal(kept, read) {
 			t.Errorf("seed %d: %s were read, but %s are kept", seed, span(read), span(kept))
 		}
-		must(t, repaired.Close())
+		must.NoError(t, repaired.Close())
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 )
 
@@ -254,7 +255,7 @@ func TestSnapshotFailsIfAnyOfItsStepsFails(t *testing.T) {
 		countdown = failing
 		err := sink.Close()
 		if countdown > 0 { // each step has had its turn
-			must(t, err)
+			must.NoError(t, err)
 			return
 		}
 		if _, published := s.Newest(); published || !errors.Is(err, syscall.EIO) {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kv/internal/test/must"
 )
 
 // After the installation of a snapshot the log is empty. If that snapshot is then damaged,
@@ -61,9 +63,9 @@ func TestDamagedSnapshotMeta(t *testing.T) {
 
 func newStores(t *testing.T, d *Dir, o Options) *Stores {
 	t.Helper()
-	must(t, d.CreateStores(o))
+	must.NoError(t, d.CreateStores(o))
 	s, err := d.OpenStores(o)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -74,11 +76,11 @@ func TestMemberDoesNotStartWithoutOneOfItsStores(t *testing.T) {
 	for _, lost := range []string{voteFile, logDir, snapshotsDir} {
 		d := openDir(t, t.TempDir())
 		s := newStores(t, d, small)
-		must(t, ballot{1, 1, "n1"}.store(s.Vote))
-		must(t, storeSnapshot(t, s, 5))
+		must.NoError(t, ballot{1, 1, "n1"}.store(s.Vote))
+		must.NoError(t, storeSnapshot(t, s, 5))
 		store(t, s.Log, entry(6, 1, 10))
-		must(t, s.Close())
-		must(t, d.RemoveFile(lost))
+		must.NoError(t, s.Close())
+		must.NoError(t, d.RemoveFile(lost))
 		s, err := d.OpenStores(small)
 		if !errors.Is(err, ErrCorrupt) {
 			t.Errorf("a member that has lost its %s is not refused: %v", lost, err)
@@ -107,7 +109,7 @@ func TestLogIsKeptOnlyIfItContinuesTheSnapshot(t *testing.T) {
 	} {
 		s := newStores(t, openDir(t, t.TempDir()), small)
 		store(t, s.Log, batch(c.first, c.term, 3, 10)...)
-		must(t, storeSnapshot(t, s, 5))
+		must.NoError(t, storeSnapshot(t, s, 5))
 		err := s.Reconcile()
 		if kept := len(contents(t, s.Log)); kept != c.kept || !errors.Is(err, c.err) {
 			t.Errorf("%s: %d entries are kept, with the error %v; want %d and %v", name, kept, err, c.kept, c.err)

@@ -17,6 +17,7 @@ import (
 	"kv/client/backup"
 	"kv/client/concurrency"
 	"kv/client/mirror"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	"kv/repl/kvtest"
 )
@@ -37,20 +38,13 @@ type bank struct {
 	checked uint64             // guarded by mu; the revision of the last check
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func account(i int) string { return fmt.Sprint("accounts/", i%accounts) }
 
 func startBank(t *testing.T, addresses []string) *bank {
 	ctx, b := t.Context(), new(bank)
-	b.client = must(client.Dial(addresses, client.WithReconnect(func(client.Replacement) bool { return true })))
-	b.mirror = must(mirror.Open(ctx, b.client, client.Prefix("accounts/")))
-	b.registration = must(concurrency.Register(ctx, b.client, "services/bank", []byte("here"), 2*time.Second))
+	b.client = must.Get(client.Dial(addresses, client.WithReconnect(func(client.Replacement) bool { return true })))
+	b.mirror = must.Get(mirror.Open(ctx, b.client, client.Prefix("accounts/")))
+	b.registration = must.Get(concurrency.Register(ctx, b.client, "services/bank", []byte("here"), 2*time.Second))
 	var running sync.WaitGroup
 	for range 3 {
 		running.Go(func() {
@@ -82,7 +76,7 @@ func (b *bank) transfer(ctx context.Context, from int) {
 	b.open.RLock()
 	defer b.open.RUnlock()
 	add := func(kv client.KeyValue, amount int) client.Op {
-		return client.OpPut(kv.Key, []byte(strconv.Itoa(must(strconv.Atoi(string(kv.Value)))+amount)))
+		return client.OpPut(kv.Key, []byte(strconv.Itoa(must.Get(strconv.Atoi(string(kv.Value)))+amount)))
 	}
 	keys := []string{account(from), account(from + 1)}
 	_, err := concurrency.Update(ctx, b.client, keys, func(kvs []client.KeyValue) ([]client.Op, error) {
@@ -118,8 +112,8 @@ func (b *bank) checkShown(t *testing.T, cluster *kvtest.Cluster) uint64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	now := must(cluster.Client.Get(ctx, account(0))).Revision
-	newest := must(b.mirror.Wait(ctx, now))
+	now := must.Get(cluster.Client.Get(ctx, account(0))).Revision
+	newest := must.Get(b.mirror.Wait(ctx, now))
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, s := range append(b.shown, newest) {
@@ -129,11 +123,11 @@ func (b *bank) checkShown(t *testing.T, cluster *kvtest.Cluster) uint64 {
 		got, want, sum := map[string]string{}, map[string]string{}, 0
 		for kv := range s.All() {
 			got[kv.Key] = fmt.Sprint(kv)
-			sum += must(strconv.Atoi(string(kv.Value)))
+			sum += must.Get(strconv.Atoi(string(kv.Value)))
 		}
-		listing := must(cluster.Client.List(ctx, "accounts/", client.AtRevision(s.Revision())))
+		listing := must.Get(cluster.Client.List(ctx, "accounts/", client.AtRevision(s.Revision())))
 		for kv, err := range listing.All() {
-			want[kv.Key] = fmt.Sprint(must(kv, err))
+			want[kv.Key] = fmt.Sprint(must.Get(kv, err))
 		}
 		if !maps.Equal(got, want) || sum != accounts*opening || s.ClusterID() != listing.ClusterID {
 			t.Fatalf("revision %d: the mirror had %v, sum %d; the cluster had %v", s.Revision(), got, sum, want)
@@ -153,7 +147,7 @@ func TestServiceSurvives(t *testing.T) {
 	b := startBank(t, cluster.Addresses())
 	b.expectService(t, cluster, "at the start")
 	var saved bytes.Buffer
-	must(backup.Write(t.Context(), backup.Of(cluster.Client), &saved, backup.Options{}))
+	must.Get(backup.Write(t.Context(), backup.Of(cluster.Client), &saved, backup.Options{}))
 	for _, fault := range []string{
 		"kill leader", "start all; kill follower", "start all; isolate leader", "heal; kill all; start all",
 		"delete services/bank",
@@ -168,11 +162,11 @@ func TestServiceSurvives(t *testing.T) {
 
 	b.whileClosed(func() {
 		b.checkShown(t, cluster)
-		must(0, cluster.Reset(t.Context(), 3))
+		must.Get(0, cluster.Reset(t.Context(), 3))
 		cluster.Client.Reconnect()
-		plan := must(backup.NewPlan(t.Context(), backup.Of(cluster.Client), &saved, nil))
+		plan := must.Get(backup.NewPlan(t.Context(), backup.Of(cluster.Client), &saved, nil))
 		defer plan.Close()
-		must(plan.Apply(t.Context(), backup.Of(cluster.Client), nil))
+		must.Get(plan.Apply(t.Context(), backup.Of(cluster.Client), nil))
 	})
 	b.expectService(t, cluster, "after a restore")
 	b.whileClosed(func() { b.checkShown(t, cluster) })

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"kv/internal/test/must"
 )
 
 var (
@@ -45,7 +47,7 @@ func newDesk(t *testing.T) *desk {
 		t.Fatalf("-kv must name the program kv: %v", err)
 	}
 	dir := filepath.Join(t.TempDir(), "Zoë Doe") // as the home directory of many users of Windows
-	must(t, os.Mkdir(dir, 0o700))
+	must.NoError(t, os.Mkdir(dir, 0o700))
 	return &desk{t: t, program: path, dir: dir}
 }
 
@@ -104,11 +106,11 @@ func (n *node) start(args ...string) {
 	t := n.desk.t
 	t.Helper()
 	log, err := os.CreateTemp(n.desk.dir, n.name+"-*.log")
-	must(t, err)
+	must.NoError(t, err)
 	defer log.Close()
 	printed := func() string {
 		text, err := os.ReadFile(log.Name())
-		must(t, err)
+		must.NoError(t, err)
 		return string(text)
 	}
 	t.Cleanup(func() {
@@ -121,7 +123,7 @@ func (n *node) start(args ...string) {
 		"-heartbeat-timeout", heartbeat, "-join-timeout", patience.String(),
 	}, args...)...)
 	process.Stdout, process.Stderr = log, log
-	must(t, process.Start())
+	must.NoError(t, process.Start())
 	n.process = process
 	await(t, n.name+" to serve", func() bool { return strings.Contains(printed(), "Open a shell") })
 }
@@ -150,7 +152,7 @@ func (n *node) expect(expectation string) {
 func freePorts(t *testing.T, count int) (ports []string) {
 	for range count {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
+		must.NoError(t, err)
 		defer listener.Close() // not earlier, so that the ports differ
 		ports = append(ports, strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
 	}
@@ -163,12 +165,5 @@ func await(t *testing.T, what string, holds func() bool) {
 		if time.Now().After(end) {
 			t.Fatalf("waited %s for %s", patience, what)
 		}
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

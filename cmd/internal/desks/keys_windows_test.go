@@ -13,6 +13,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/windows"
+
+	"kv/internal/test/must"
 )
 
 // key is a key of the keyboard, as a console reports it.
@@ -66,7 +68,7 @@ func TestKeys(t *testing.T) {
 	defer cancel()
 	shell := d.command(ctx, "repl", n1.address(), "-timeout", "1m")
 	shell.Stdin, shell.Stdout, shell.Stderr = c.in, c.out, c.out
-	must(t, shell.Start())
+	must.NoError(t, shell.Start())
 
 	for _, line := range []struct {
 		name  string
@@ -93,7 +95,7 @@ func TestKeys(t *testing.T) {
 		n1.expect("get color == " + line.value)
 	}
 	c.press(ctrl('D'))
-	must(t, shell.Wait())
+	must.NoError(t, shell.Wait())
 	if c.isRaw() {
 		t.Error("kv has left the console in its raw mode")
 	}
@@ -106,7 +108,7 @@ const ownConsole = "DESKS_OWN_CONSOLE"
 // console, or that of a person.
 func runInOwnConsole(t *testing.T) {
 	self, err := os.Executable()
-	must(t, err)
+	must.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), self, "-test.run=^"+t.Name()+"$", "-kv", *program)
 	cmd.Env = append(os.Environ(), ownConsole+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_NO_WINDOW}
@@ -124,7 +126,7 @@ type console struct {
 func openConsole(t *testing.T) *console {
 	open := func(name string) *os.File {
 		f, err := os.OpenFile(name, os.O_RDWR, 0)
-		must(t, err)
+		must.NoError(t, err)
 		t.Cleanup(func() { f.Close() })
 		return f
 	}
@@ -134,7 +136,7 @@ func openConsole(t *testing.T) *console {
 // isRaw reports whether the console passes on each key at once, as it does while kv shows its prompt.
 func (c *console) isRaw() bool {
 	var mode uint32
-	must(c.t, windows.GetConsoleMode(windows.Handle(c.in.Fd()), &mode))
+	must.NoError(c.t, windows.GetConsoleMode(windows.Handle(c.in.Fd()), &mode))
 	return mode&windows.ENABLE_LINE_INPUT == 0
 }
 

@@ -7,13 +7,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kv/internal/test/must"
 )
 
 // inReadme returns what the group of a pattern matches in the README, at each place.
 func inReadme(t *testing.T, pattern string) (found []string) {
 	t.Helper()
 	readme, err := os.ReadFile("../../../README.md")
-	must(t, err)
+	must.NoError(t, err)
 	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(string(readme), -1) {
 		found = append(found, match[1])
 	}

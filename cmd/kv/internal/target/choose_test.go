@@ -12,6 +12,7 @@ import (
 
 	"kv/cmd/kv/internal/profile"
 	"kv/internal/pki"
+	"kv/internal/test/must"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -102,7 +103,7 @@ func outcome(t *testing.T, words ...string) string {
 	if errors.As(err, new(*print.UsageError)) {
 		return "refused"
 	}
-	must(t, err)
+	must.NoError(t, err)
 	identity := cmp.Or(c.Credentials+c.secret+c.Target.etcd.user, "nobody")
 	return strings.Join(c.Addresses, ",") + " " + strings.TrimPrefix(identity, strings.TrimSuffix(absolute("x"), "x"))
 }

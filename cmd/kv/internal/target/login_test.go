@@ -13,6 +13,7 @@ import (
 
 	"kv/internal/dial"
 	"kv/internal/pki"
+	"kv/internal/test/must"
 	"kv/node/nodetest/testsched"
 	"kv/repl/print"
 )
@@ -59,7 +60,7 @@ func (p program) start(t *testing.T, address string) {
 		return
 	}
 	l, err := testsched.TCP(t).Listen(address)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		if conn, err := l.Accept(); err == nil {
@@ -80,7 +81,7 @@ func (p ports) choose(t *testing.T) (addresses []string, credentials string, too
 		began := time.Now()
 		c, err := Target{network: p}.Choose(0)
 		if !errors.As(err, new(*print.UsageError)) {
-			must(t, err)
+			must.NoError(t, err)
 		}
 		addresses, credentials, took = c.Addresses, c.Credentials, time.Since(began)
 		time.Sleep(time.Minute) // the other handshakes end

@@ -21,15 +21,9 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/internal/dial"
 	"kv/internal/pki"
+	"kv/internal/test/must"
 	"kv/repl/print"
 )
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // newAccount gives the test an empty configuration directory and these variables, and no others that choose a cluster.
 func newAccount(t *testing.T, variables ...string) {
@@ -50,17 +44,17 @@ func newCredentials(t *testing.T, addresses ...string) *pki.Credentials {
 	key := pki.NewKey()
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: "kv"}, URIs: []*url.URL{pki.Identity{Kind: pki.User, Name: "ann"}.URI()}}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must(t, err)
+	must.NoError(t, err)
 	chain, err := x509.ParseCertificates(der)
-	must(t, err)
+	must.NoError(t, err)
 	return &pki.Credentials{Chain: chain, Key: key, CAs: chain, Addresses: addresses}
 }
 
 func logIn(t *testing.T, ago time.Duration, addresses ...string) profile.Login {
 	dir, err := profile.MakeLoginDir()
-	must(t, err)
+	must.NoError(t, err)
 	l, err := profile.SaveLogin(dir, newCredentials(t, addresses...), time.Now().Add(-ago))
-	must(t, err)
+	must.NoError(t, err)
 	return l
 }
 
@@ -89,7 +83,7 @@ func (s servers) Dial(_ context.Context, address string) (net.Conn, error) {
 func (s servers) resolve(t *testing.T, flags string) (Cluster, error) {
 	target, f := Target{network: s}, new(flag.FlagSet)
 	target.Define(f)
-	must(t, f.Parse(strings.Fields(flags)))
+	must.NoError(t, f.Parse(strings.Fields(flags)))
 	return target.Resolve(time.Minute, io.Discard)
 }
 
@@ -110,13 +104,13 @@ func TestOrderOfAddresses(t *testing.T) {
 	login := logIn(t, time.Hour, "login:1")
 	none.expect(t, "", "login:1", login.File)
 	for _, name := range []string{"current", "variable", "flag"} {
-		must(t, profile.AddContext(name, profile.Context{Addresses: []string{name + ":1"}}))
+		must.NoError(t, profile.AddContext(name, profile.Context{Addresses: []string{name + ":1"}}))
 	}
 	none.expect(t, "", "current:1", "")
 	login = logIn(t, -time.Hour, "later:1")
 	none.expect(t, "", "later:1", login.File)
 	file := filepath.Join(t.TempDir(), "app.pem")
-	must(t, newCredentials(t, "file:1", "file:2").Write(file, time.Now()))
+	must.NoError(t, newCredentials(t, "file:1", "file:2").Write(file, time.Now()))
 	t.Setenv("KV_CREDENTIALS", file)
 	none.expect(t, "", "file:1 file:2", file)
 	t.Setenv("KV_CONTEXT", "variable")
@@ -133,12 +127,13 @@ func TestContextOfOldRelease(t *testing.T) {
 	newAccount(t)
 	dir, err := os.UserConfigDir()
 	const text = `{"current": "old", "contexts": {"old": {"addresses": ["old:1"], "prompt": "> "}}}`
-	must(t, err, os.MkdirAll(filepath.Join(dir, "kv"), 0o700), os.WriteFile(filepath.Join(dir, "kv", "contexts.json"), []byte(text), 0o600))
+	must.NoError(t, err, os.MkdirAll(filepath.Join(dir, "kv"), 0o700))
+	must.NoError(t, os.WriteFile(filepath.Join(dir, "kv", "contexts.json"), []byte(text), 0o600))
 	if _, err := (servers{}).resolve(t, ""); err == nil || !strings.Contains(err.Error(), "kv context use old") {
 		t.Errorf("before the choice: %v", err)
 	}
 	servers{}.expect(t, "-context old", "old:1", "")
-	must(t, profile.UseContext("old"))
+	must.NoError(t, profile.UseContext("old"))
 	servers{}.expect(t, "", "old:1", "")
 }
 
@@ -160,10 +155,10 @@ func TestUnreadableChoice(t *testing.T) {
 			logIn(t, time.Hour, "before:1")
 			file := logIn(t, time.Minute, "latest:1").File
 			if name != "" {
-				must(t, profile.AddContext("prod", profile.Context{Addresses: []string{"prod:1"}}))
+				must.NoError(t, profile.AddContext("prod", profile.Context{Addresses: []string{"prod:1"}}))
 				file = filepath.Join(os.Getenv("XDG_CONFIG_HOME"), "kv", name)
 			}
-			must(t, damage(file))
+			must.NoError(t, damage(file))
 			if c, err := (servers{}).resolve(t, ""); err == nil || !strings.Contains(err.Error(), file) {
 				t.Errorf("without %s, a command goes to %q: %v", file, c.Addresses, err)
 			}
@@ -205,8 +200,8 @@ func TestLoginComesBeforeSecretVariable(t *testing.T) {
 func TestFlagsOverrideTheContext(t *testing.T) {
 	newAccount(t)
 	file := filepath.Join(t.TempDir(), "app.pem")
-	must(t, newCredentials(t).Write(file, time.Now()))
-	must(t, profile.AddContext("one", profile.Context{
+	must.NoError(t, newCredentials(t).Write(file, time.Now()))
+	must.NoError(t, profile.AddContext("one", profile.Context{
 		Addresses: []string{"db1:1"}, Output: print.JSON, CA: "missing", Cert: file, Key: file, ServerName: "db",
 	}))
 	c := servers{}.expect(t, "-cacert "+file, "db1:1", "")

@@ -213,7 +213,6 @@ lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
 	GOOS=darwin $(GO) vet ./...
 	GOOS=windows $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags programs ./cmd/kv
-	GOOS=linux $(GO) vet -tags failover ./cmd/kv
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/internal/kubernetes
 	GOOS=linux $(GO) vet -tags networks ./cmd/internal/networks
 	GOOS=windows $(GO) vet -tags desks ./cmd/internal/desks
@@ -278,11 +277,6 @@ versus: ## compare kv with etcd, in 30 minutes. examples/versus/README.md has FL
 
 width: ## time each command and call at two sizes, beside etcd, in 30 minutes. Needs Linux. FLAGS='-rows list' for some
 	cd examples/versus && $(GO) run . -only width $(FLAGS)
-
-# FLAGS='-stress 1m -pauses 1 -freezes 3' for a shorter run.
-failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Linux, strace and taskset
-	@. .ci/checkout; has_commit c781929 'the comparison with 0.4.0' || exit 0; \
-		$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
 cancellations: ## time the puts of 16 writers that cancel some calls, beside a frozen member. Needs Linux
 	$(GO) test -run '^$$' -bench '^BenchmarkCancellations$$' -benchtime 1x $(FLAGS) ./cmd/kv

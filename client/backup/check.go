@@ -20,8 +20,11 @@ const (
 // never returns a condition that is false.
 func never(key string) client.Compare { return client.ModRevisionIs(key, math.MaxInt64) }
 
-// fitsTxn reports whether the cluster takes all changes of the plan in one transaction. The limit on operations depends
-// on the cluster's version and flags. So it sends a transaction with as many conditions, which only reads.
+// fitsTxn reports whether the cluster takes all changes of the plan in one transaction.
+//
+// The limit on operations depends on the cluster's version and on a flag of each member, and neither kv's API nor
+// etcd's reports it. So fitsTxn sends a transaction with as many conditions as the plan has, which only reads. Trying
+// the real transaction would be too late: a person is told whether the change is atomic before they agree to it.
 func (p *Plan) fitsTxn(ctx context.Context, st Store) bool {
 	c, isClient := st.(clientStore)
 	switch {

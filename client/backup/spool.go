@@ -25,9 +25,12 @@ type entry struct {
 	number       uint64
 }
 
-// spool is a list of entries that may be larger than memory. It keeps them in a temporary file, and in memory if
-// there is no temporary directory or no space left in it. On Unix the file has no name, so that it is deleted when
-// the process ends. The zero value is an empty spool.
+// spool is a list of entries that may be larger than memory. It keeps them in a temporary file. On Unix the file has no
+// name, so that it is deleted when the process ends. The zero value is an empty spool.
+//
+// If there is no temporary directory or no space left in it, the entries stay in memory, as docs/use/import.md says.
+// An error would prevent a restore in a container with a read-only file system, or on a machine whose disk is full. The
+// result is the same either way, and the keys usually fit, because each member holds all of them in memory, too.
 type spool struct {
 	file     *os.File       // nil until the entries fill the buffer
 	temp     *safefile.Temp // of file

@@ -7,10 +7,10 @@ import (
 
 	"kv/internal/wait"
 	"kv/node/playground"
+	"kv/repl/background"
 	"kv/repl/condition"
 	"kv/repl/print"
 	"kv/repl/script"
-	"kv/repl/state"
 )
 
 const (
@@ -144,7 +144,7 @@ func (p *prompt) update(ctx context.Context) (condition.Condition, error) {
 	}
 	watches := &env.State.Watches
 	if c.ClusterID != "" && p.reached.ClusterID != "" && c.ClusterID != p.reached.ClusterID {
-		watches.End(state.WatchReplaced)
+		watches.End(background.WatchReplaced)
 	}
 	if c.ClusterID != "" { // a node that is starting does not know it yet
 		p.reached = c

@@ -7,9 +7,9 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/repl/background"
 	"kv/repl/condition"
 	"kv/repl/lessons/fresh"
-	"kv/repl/state"
 )
 
 // isReset reports whether a playground's Reset has replaced one cluster by another. It keeps the first half of the ID.
@@ -39,7 +39,7 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 	if err != nil || !isReset(p.reached, next) {
 		return false
 	}
-	env.State.Watches.End(state.WatchReplaced)
+	env.State.Watches.End(background.WatchReplaced)
 	_, _ = p.session.Ask(ctx, "load stop") // fails if none is running
 	p.cluster.Client.Reconnect()
 	fresh.Forget(env)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/internal/wait"
-	"kv/repl/state"
+	"kv/repl/background"
 )
 
 // showPause is the least time between two batches of changes, so that a person can still type during a flood.
@@ -17,7 +17,7 @@ const showPause = 50 * time.Millisecond
 // watchFeed prints the changes of the watches in the background above the prompt. While a command is running, the
 // changes wait in their bounded queue.
 type watchFeed struct {
-	watches *state.Watches
+	watches *background.Watches
 	above   func(string)
 	refresh func() // updates the prompt, which names the watches
 	closing chan struct{}
@@ -29,7 +29,7 @@ type watchFeed struct {
 }
 
 // showWatches begins to print the changes of watches. The caller must call close.
-func showWatches(watches *state.Watches, above func(string), refresh func()) *watchFeed {
+func showWatches(watches *background.Watches, above func(string), refresh func()) *watchFeed {
 	f := &watchFeed{watches: watches, above: above, refresh: refresh, closing: make(chan struct{})}
 	ready := make(chan struct{}, 1)
 	watches.Notify(func() { wait.Nudge(ready) })

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kv/repl/background"
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/state"
 )
 
 const floodChanges = 5000
@@ -33,7 +33,7 @@ func flood(t *testing.T) (feed *watchFeed, shown *screen, written *atomic.Int64)
 		}
 	})
 	resume := feed.pause()
-	answer := state.BackgroundAnswer{Name: "watch", Changes: changes, Stop: func() {}}
+	answer := background.Answer{Name: "watch", Changes: changes, Stop: func() {}}
 	err := env.State.Watches.Start(answer, print.Printer{Format: print.Plain})
 	if err != nil {
 		t.Fatal(err)

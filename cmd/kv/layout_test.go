@@ -87,7 +87,7 @@ var independent = []struct {
 	packages, of []string
 	reason       string
 }{
-	{[]string{"kv/repl/print", "kv/repl/state", "kv/cmd/kv/internal/profile"},
+	{[]string{"kv/repl/print", "kv/repl/state", "kv/repl/background", "kv/cmd/kv/internal/profile"},
 		[]string{"kv/node/...", "kv/repl/command", "kv/repl/job"},
 		"answers and settings need no server and run nothing"},
 	{[]string{"kv/repl/command", "kv/repl/script"}, []string{"kv/repl/lab", "kv/repl/lessons/..."},

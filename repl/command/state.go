@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/repl/background"
 	"kv/repl/state"
 )
 
@@ -19,7 +20,7 @@ type State struct {
 	FailedWrite atomic.Pointer[FailedWrite]
 	// Drafts has the texts that `edit` could not store, as []byte by key.
 	Drafts       sync.Map
-	Watches      state.Watches
+	Watches      background.Watches
 	Revisions    state.Revisions
 	Preparations state.Preparations
 	LessonsDone  state.LessonsDone

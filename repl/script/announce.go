@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 
+	"kv/repl/background"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
-	"kv/repl/state"
 	"kv/repl/waiting"
 )
 
@@ -17,7 +17,7 @@ func (s *Session) announce(
 	ctx context.Context, observed *session.Command, c *call, alone bool,
 ) (context.Context, *waiting.Line) {
 	env := observed.Env
-	ctx = state.AllowBackground(ctx, alone && s.canRunInBackground(c))
+	ctx = background.Allow(ctx, alone && s.canRunInBackground(c))
 	remarks := *s.Err
 	remarks.Format = cmp.Or(c.format, remarks.Format)
 	c.out.progress = remarks.Progress()

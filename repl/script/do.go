@@ -10,10 +10,10 @@ import (
 
 	"kv/client"
 	"kv/repl/advice"
+	"kv/repl/background"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
-	"kv/repl/state"
 	"kv/repl/syntax"
 	"kv/repl/waiting"
 )
@@ -97,7 +97,7 @@ func (s *Session) printAnswer(ctx context.Context, env *command.Env, c *call) (e
 	if s.Env.Audience.Interactive() || p.Format != print.Table {
 		took = time.Since(c.out.began)
 	}
-	watch, isWatch := c.answer.(state.BackgroundAnswer)
+	watch, isWatch := c.answer.(background.Answer)
 	switch {
 	case c.out.reader != nil:
 		err = s.printToReader(ctx, c)

@@ -1,3 +1,4 @@
-// Package state has the values that a session keeps between two commands, such as its watches or the lessons that are
-// done. They are fields of command.State.
+// Package state has the records that a session keeps between two commands, one in each file, such as the lessons that
+// are done. They are fields of command.State. They cannot live with the commands that use them, because the packages of
+// those commands import package command.
 package state

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/background"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/session"
-	"kv/repl/state"
 	"kv/repl/syntax"
 )
 
@@ -83,7 +83,7 @@ var watch = &command.Command{
 			if *previous {
 				options = append(options, client.WatchPrev())
 			}
-			inBackground := state.BackgroundAllowed(ctx) && count == 0 && !program.given()
+			inBackground := background.Allowed(ctx) && count == 0 && !program.given()
 			w, err := openWatch(ctx, env.Client, keys, options, inBackground)
 			if err != nil {
 				return nil, err
@@ -117,7 +117,7 @@ var watch = &command.Command{
 				if len(args) > 0 {
 					name += " " + syntax.Quote(args[0])
 				}
-				return state.BackgroundAnswer{Name: name, Greeting: greeting, Changes: events, Stop: w.Close}, nil
+				return background.Answer{Name: name, Greeting: greeting, Changes: events, Stop: w.Close}, nil
 			}
 			return events, nil
 		}

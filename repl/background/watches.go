@@ -1,4 +1,9 @@
-package state
+// Package background lets a watch go on while the person types the next commands. The lines of its changes wait in
+// a bounded queue until the prompt shows them.
+//
+// At an idle prompt, a watch waits for room in the queue, so no change is lost. Nothing else ever waits for the screen.
+// While a command runs, the prompt shows nothing, so a full queue drops its oldest lines.
+package background
 
 import (
 	"context"
@@ -14,12 +19,6 @@ import (
 	"kv/repl/print"
 )
 
-// This file lets a watch go on while the person types the next commands. The lines of its changes wait in a
-// bounded queue until the prompt shows them.
-//
-// At an idle prompt, a watch waits for room in the queue, so no change is lost. Nothing else ever waits for the screen.
-// While a command runs, the prompt shows nothing, so a full queue drops its oldest lines.
-
 // At most so many lines and bytes wait to be shown. An empty queue takes a line of any size.
 const mostLines, mostBytes = 1000, 1 << 20
 
@@ -28,16 +27,16 @@ const WatchReplaced = "the cluster was replaced"
 
 type allowedKey struct{}
 
-// AllowBackground returns a context that says whether its command may go on in the background.
-func AllowBackground(ctx context.Context, allowed bool) context.Context {
+// Allow returns a context that says whether its command may go on in the background.
+func Allow(ctx context.Context, allowed bool) context.Context {
 	return context.WithValue(ctx, allowedKey{}, allowed)
 }
 
-// BackgroundAllowed reports whether a command may return a BackgroundAnswer.
-func BackgroundAllowed(ctx context.Context) bool { return ctx.Value(allowedKey{}) == true }
+// Allowed reports whether a command may return an Answer.
+func Allowed(ctx context.Context) bool { return ctx.Value(allowedKey{}) == true }
 
-// BackgroundAnswer is the answer of a command that goes on in the background.
-type BackgroundAnswer struct {
+// Answer is the answer of a command that goes on in the background.
+type Answer struct {
 	// Name is what the prompt shows, such as "watch users/".
 	Name string
 	// Greeting is printed at once.
@@ -59,7 +58,7 @@ type Watches struct {
 }
 
 type watch struct {
-	BackgroundAnswer
+	Answer
 	done  chan struct{}
 	retry chan struct{} // buffered by one: the watch may no longer have to wait for room
 }
@@ -95,7 +94,7 @@ func (w *Watches) HasPrompt() bool {
 
 // Start prints the greeting of an answer, and then formats its changes as out would print them. A watch with the same
 // name ends, so that no change is shown twice.
-func (w *Watches) Start(a BackgroundAnswer, out print.Printer) error {
+func (w *Watches) Start(a Answer, out print.Printer) error {
 	w.stop(func(other *watch) bool { return other.Name == a.Name })
 	started := &watch{a, make(chan struct{}), make(chan struct{}, 1)}
 	w.mu.Lock()

@@ -6,9 +6,6 @@ import (
 	"kv/repl/check"
 )
 
-// Closer is something that runs until it is closed, such as a load.
-type Closer interface{ Close() }
-
 // LoadKeeper lets a load and its history outlast the session that has started the load. Package kvtest has a session
 // for each call, and one LoadKeeper for all of them. It is safe for concurrent use. A nil LoadKeeper has no load.
 type LoadKeeper struct {

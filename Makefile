@@ -260,7 +260,7 @@ etcd-%: ## run one suite: kubernetes, cacher, common, robustness, or programs (n
 programs: ## compare kv lock with flock(1), in 3 minutes. Needs Linux and etcdctl
 	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
-node-retry: ## lint examples/node-retry, and check that its test finds the bug. Needs Node.js 26 or newer, and npm
+node-retry: ## lint and run examples/node-retry, also on a secured cluster. Needs Node.js 26 or newer, and npm
 	GO="$(GO)" bash .ci/node-retry
 
 kubernetes: ## run docs/operate/kubernetes.md on a real API server. Needs root on Linux, and Kubernetes or micromamba

@@ -64,7 +64,7 @@ func sendVersions(ctx context.Context, c *client.Client, q query, send func(any)
 // be kept, but no older value is. It returns 0 if the cluster tells of no erasure, as etcd never does.
 func lastErased(ctx context.Context, c *client.Client, q query) (revision uint64) {
 	only := client.Range{From: string(q.Word), To: string(q.Word) + "\x00"}
-	options := append(q.source(), client.Limit(1), client.KeysOnly(), client.WithGaps())
+	options := append(q.source(), client.AtRevision(1), client.WithGaps()) // all losses, and no change
 	found, err := c.RangeHistory(ctx, only, options...)
 	if err != nil {
 		return 0

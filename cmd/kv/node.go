@@ -55,7 +55,7 @@ func (s streams) node() *command.Command {
 			"kv node -host 0.0.0.0 -advertise db1:8080 -advertise-raft db1:9090 -extra-hosts kv.example.com",
 			"kv node -bootstrap -node-id x1 -tls-ca ca.crt -tls-cert x1.crt -tls-key x1.key -tls-cn-users",
 			"kv node -bootstrap -host 10.0.0.1 -insecure-allow-anyone",
-			"kv node -heartbeat-timeout 2s -stop-timeout 20s -max-cluster-version 2",
+			"kv node -heartbeat-timeout 2s -stop-timeout 20s -max-cluster-version 6",
 			"kv node -quota-bytes 8GiB -history-age 24h -history-bytes 1GiB -history-revisions 1000000",
 			"kv node -max-key-bytes 1KiB -max-value-bytes 64KiB -max-txn-ops 512",
 			"kv node -max-requests 4096 -max-request-bytes 64MiB -max-conn-requests 256 -max-conn-request-bytes 16MiB",

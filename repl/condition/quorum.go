@@ -25,8 +25,9 @@ func (q Quorum) Tolerated() int { return max(0, q.Reachable-q.Needed()) }
 
 // String puts the numbers into words.
 func (q Quorum) String() string {
+	reachable := verb(q.Voters, "is", are(q.Reachable)) // "0 of 1 voter is"
 	return fmt.Sprintf("%d of %s %s reachable, %d %s needed",
-		q.Reachable, words.Count(q.Voters, "voter"), are(q.Reachable), q.Needed(), are(q.Needed()))
+		q.Reachable, words.Count(q.Voters, "voter"), reachable, q.Needed(), are(q.Needed()))
 }
 
 func are(n int) string { return verb(n, "is", "are") }

@@ -7,7 +7,7 @@ import (
 	"kv/proto/kverr"
 )
 
-// This file has what a member says when it stops serving. docs/operate/recovery.md quotes these messages.
+// This file has what a member says when it stops serving. docs/operate/recovery.md quotes some of it.
 
 // stoppedText takes the cause, the name of the member and its data directory.
 const stoppedText = `%s.

@@ -10,7 +10,8 @@ import (
 	"kv/node/nodetest/testsched"
 )
 
-// playgroundLines run in one playground, one after the other.
+// playgroundLines run in one playground, one after the other. snapshot comes before erase: after an erase each member
+// takes a snapshot by itself, at a time of its own, and snapshot fails if nothing was written since.
 const playgroundLines = `put a/1 x
 get a/1
 list a/
@@ -32,6 +33,7 @@ restore all.kv -y
 export a.json a/
 import a.json c/
 delete c/ -prefix -y
+snapshot
 compact 2 -y
 erase a/1 -y
 lease grant 1h -id 7
@@ -44,7 +46,6 @@ status
 health
 ping
 diff
-snapshot
 settings
 transfer n2
 demote n3 -y

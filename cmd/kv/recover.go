@@ -26,10 +26,10 @@ func (s streams) recover() *command.Command {
 	return &command.Command{
 		Name: "recover", Help: "Create a new cluster from the last member.",
 		More: "For a cluster that has lost the majority of its voters for good. Stop the node first. The new cluster\n" +
-			"has this member only, with every entry of its log. Start it with `kv node`, the same directory, and any\n" +
-			"-peers, -secret and -audit-keys that it had. Then start the others with new data directories, and with\n" +
-			"-join or their -peers. Do not run `kv init`. If several members are left, recover the one with the newest\n" +
-			"last entry: -dry-run shows it.\n" +
+			"has this member only, with every entry of its log. Start it with `kv node`, the same directory, and\n" +
+			"any -peers, -secret and -audit-keys that it had. Then start the others with new data directories,\n" +
+			"and with -join or their -peers. Do not run `kv init`. If several members are left, recover the one\n" +
+			"with the newest last entry: -dry-run shows it.\n" +
 			"If the directory has lost a part, such as its log, the new cluster gets what is left.\n\n" +
 			"The history is dropped. To go back to an earlier time, save its keys before you stop the node, with\n" +
 			"`kv backup past.kv -stale -rev TIME`. Restore that file after the recovery.",

@@ -289,7 +289,8 @@ func BenchmarkArchive(b *testing.B) {
 	} {
 		for _, version := range []uint32{kvv1.Version5, kvv1.Version6, kvv1.Version7} {
 			b.Run(fmt.Sprint(shape.name, "/version=", version), func(b *testing.B) {
-				l, random, before := &loaded{Machine: atVersion(b, version), t: b}, rand.New(rand.NewPCG(1, 2)), heapBytes()
+				l, random := &loaded{Machine: atVersion(b, version), t: b}, rand.New(rand.NewPCG(1, 2))
+				before := heapBytes()
 				var data []byte
 				value := make([]byte, shape.valueBytes)
 				txn, n := new(kvv1.TxnRequest), 0

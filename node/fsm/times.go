@@ -163,8 +163,8 @@ func (v *View) moments(early []Moment, changes []change, backward bool) iter.Seq
 	}
 }
 
-// earlyMoments returns one moment for each revision of some archived changes or of a tick before that of timed, in their
-// order. A write gives a revision an earlier time than a tick does, so the write counts.
+// earlyMoments returns one moment for each revision of some archived changes or of a tick before that of timed, in
+// their order. A write gives a revision an earlier time than a tick does, so the write counts.
 func (s *summary) earlyMoments(changes []*archived) []Moment {
 	first := s.archive.timed
 	if first.Time == 0 {

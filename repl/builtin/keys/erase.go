@@ -34,7 +34,7 @@ var erase = &command.Command{
 			e.key = args[0]
 			answer, err := e.run(ctx, env)
 			if errors.Is(err, client.ErrWouldLose) {
-				err = kverr.Advise(err, "Those keys would keep their present values, but lose that much of their past. "+
+				err = kverr.Advise(err, "Those keys would keep their present values, but lose some of their past. "+
 					"To erase anyway, write `"+e.line(env, e.key, "-force")+"`.")
 			}
 			return answer, err

@@ -29,12 +29,13 @@ func (v *View) ChangesBackward(r Range, after, last uint64) iter.Seq[Change] {
 //
 // There are two ways to find them. To go back through the history is fast for a busy range. To follow the versions of
 // each key is fast for a range with few keys. So it begins in the first way, and switches to the second when it has
-// passed over as many changes of other keys as the range has keys. That costs at most twice as much as the better way.
+// passed over as many changes of other keys as the second way may need steps to begin.
 func (v *View) historyBackward(r Range, after, last uint64) iter.Seq[*Item] {
 	return func(yield func(*Item) bool) {
 		changes := from(v.changes, after+1)
-		changes = changes[:len(changes)-len(from(changes, last+1))]
-		patience, yielded := v.at(after).countWithDeleted(r), uint64(0)
+		later := len(from(changes, last+1))
+		changes = changes[:len(changes)-later]
+		patience, yielded := v.at(after).countWithDeleted(r)+later, uint64(0)
 		for _, c := range slices.Backward(changes) {
 			switch it := c.item; {
 			case r.Contains(it.Key):

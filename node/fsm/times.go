@@ -175,6 +175,9 @@ func (s *summary) earlyMoments(changes []*archived) []Moment {
 		moments = append(moments, Moment{c.revision, c.Item.time})
 	}
 	for _, t := range s.ticks.from(first.Revision) {
+		if written, _ := s.archive.of(t.Revision); len(written) > 0 { // it may not be among the changes
+			t.Time = written[0].Item.time
+		}
 		moments = append(moments, t.Moment)
 	}
 	slices.SortStableFunc(moments, func(a, b Moment) int { return cmp.Compare(a.Revision, b.Revision) })
@@ -191,8 +194,10 @@ func (s *summary) firstMoment(revision uint64) Moment {
 		return s.archive.timed
 	}
 	first := s.timed
-	if later := s.archive.byRevision(revision); len(later) > 0 && later[0].revision < first.Revision {
-		first = Moment{later[0].revision, later[0].Item.time}
+	for _, r := range s.archive.runs { // compactions come here, and must not pay for the index
+		if later := r.from(revision); len(later) > 0 && later[0].revision < first.Revision {
+			first = Moment{later[0].revision, later[0].Item.time}
+		}
 	}
 	if later := s.ticks.from(revision); len(later) > 0 && later[0].Revision < first.Revision {
 		first = later[0].Moment

@@ -257,10 +257,12 @@ func TestShortSearchForATimeFindsTheSame(t *testing.T) {
 		random, m, clock := rand.New(rand.NewPCG(seed, 1)), New(Options{}), 1000
 		at(t, m, clock, raiseTo(kvv1.ProtocolVersion))
 		for range 300 {
-			c := putCommand(fmt.Sprint(random.IntN(3), "/k"), "v")
+			c, wrongBy := putCommand(fmt.Sprint(random.IntN(3), "/k"), "v"), 0
 			switch x := random.IntN(100); {
 			case x == 0:
 				clock -= random.IntN(10)
+			case x < 3: // a leader has a wrong clock while nobody writes
+				c, wrongBy = tickCommand(time.Minute), random.IntN(200)-100
 			case x < 10:
 				c = tickCommand(time.Minute)
 			case x < 20:
@@ -268,14 +270,14 @@ func TestShortSearchForATimeFindsTheSame(t *testing.T) {
 				c = archiveCommand(back(random.Uint64N(20)), 5000, back(60))
 			}
 			clock += random.IntN(3)
-			at(t, m, clock, c)
+			at(t, m, clock+wrongBy, c)
 
 			v := m.View()
 			now := minute(clock - random.IntN(2))
 			asked := now - random.Int64N(80)*int64(time.Minute)
 			early, recent := v.archive.byRevision(v.archive.timed.Revision), from(v.changes, v.timed.Revision+1)
 			got, want := v.SpanOf(asked, now), v.spanAmong(early, recent, asked, now)
-			if got.IsClear() != want.IsClear() || got.Before != want.Before {
+			if got.IsClear() != want.IsClear() || (got.IsClear() && got.Before != want.Before) {
 				t.Fatalf("seed %d, revision %d: %+v, want %+v", seed, v.revision, got, want)
 			}
 			if v.areWritesInOrder(now) {

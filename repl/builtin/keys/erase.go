@@ -54,7 +54,7 @@ func (e erasing) run(ctx context.Context, env *command.Env) (any, error) {
 	}
 	if !e.force && e.isUnknown(ctx, env) { // a typo must not look like success
 		const text = "nothing is known of %s, neither now nor in the history. Check the spelling. " +
-			"If the values were deleted long ago, `%s` removes them from the members' files"
+			"If the history has lost the values, or their put has failed, `%s` removes them from the members' files"
 		return nil, command.NotFound(text, e.subject(), e.line(env, e.key, "-force"))
 	}
 	if !e.yes {

@@ -16,12 +16,14 @@ import (
 // screenful is how many elements of a list a person sees without -limit.
 const screenful = 100
 
+const aboutKeysOnly = "leave out the values; also -keys-only"
+
 var list = &command.Command{
 	Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", Help: "List keys and their values.", Paged: true,
 	More: "All keys are read at one revision. In a script, each line is a key and its value, separated by a\n" +
 		"tab and quoted where the shell needs it.",
 	Example:      "list user/ -limit 10",
-	MoreExamples: []string{"list user/ -count -rev 12", "list -sort mod -reverse", "list -stale -at n2"},
+	MoreExamples: []string{"list user/ -count -rev 12", "list -sort mod -reverse -keys", "list -stale -at n2"},
 	Translate:    ignorePrefix,
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
@@ -31,7 +33,7 @@ var list = &command.Command{
 		command.Value(f, &order, "sort", "sort by `FIELD`: key, value, create, mod or version", parseOrder)
 		reverse := f.Bool("reverse", false, "start with the last key")
 		onlyCount := f.Bool("count", false, "only count the keys")
-		keysOnly, rangeOf := f.Bool("keys", false, command.Hidden), rangeFlags(f)
+		keysOnly, rangeOf := f.Bool("keys", false, aboutKeysOnly), rangeFlags(f)
 		all := f.Bool("all", false, command.Hidden)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			keys, err := rangeOf(command.First(args))

@@ -32,6 +32,7 @@ var watch = &command.Command{
 	Example: "watch user/ -count 10",
 	MoreExamples: []string{
 		"watch user/ -from-rev 12 -prev -at n2",
+		"watch user/ -keys",
 		"watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'",
 		"watch config/ -- systemctl reload app",
 		"watch config/ -state -count 1 -run 'wc -l'",
@@ -194,7 +195,7 @@ type filter struct {
 func filterFlags(f *flag.FlagSet) *filter {
 	w := &filter{rangeOf: rangeFlags(f)}
 	f.BoolVar(&w.prefix, "prefix", true, command.Hidden)
-	f.BoolVar(&w.keysOnly, "keys", false, command.Hidden)
+	f.BoolVar(&w.keysOnly, "keys", false, aboutKeysOnly)
 	f.BoolVar(&w.noPuts, "no-puts", false, command.Hidden)
 	f.BoolVar(&w.noDeletes, "no-deletes", false, command.Hidden)
 	f.BoolVar(&w.stale, "stale", false, command.Hidden)

@@ -71,6 +71,7 @@ var etcdLines = map[string]string{
 	"backup": "backup $dir/$id.kv", "backup -verify": "backup $dir/in.kv", "restore": "restore $dir/in.kv",
 	"export": "export $dir/$id.json", "import -document": "export $dir/in.yaml; import $dir/in.yaml",
 	"import -prune": "import $dir/in.json app/", "watch -state": "watch k -count 1 -run true",
+	"copy -as-is": "copy k c -prefix", "move -as-is": "move k m -prefix",
 	"revert -prefix": "revert k $rev -as-is",
 	"transfer":       "transfer n1", "load": "load 100", "check": "get k; check",
 

@@ -13,7 +13,8 @@ import (
 )
 
 // After a compaction at revision C, etcd has the state at C and all changes after it. Of the changes at C, old
-// releases lose the deletions. So in our terms the history begins at C+1.
+// releases lose the deletions. So the Revision of a refusal is C+1. Its text names C, as a member of kv does after the
+// same compaction, because a person can still read at C.
 
 const (
 	// firstChange is the revision of the first write to a store.
@@ -57,7 +58,8 @@ func (s server) explainRevision(ctx context.Context, err error, q *pb.RangeReque
 		}
 	case is(err, rpctypes.ErrGRPCCompacted):
 		if oldest, err := s.oldest(ctx, q.Key); err == nil {
-			return kverr.ErrCompacted.Withf("%s: the history begins at revision %d", kverr.ErrCompacted.Text, oldest).WithRevision(uint64(oldest))
+			const text = "%s: the history begins at revision %d"
+			return kverr.ErrCompacted.Withf(text, kverr.ErrCompacted.Text, oldest-1).WithRevision(uint64(oldest))
 		}
 	}
 	return err

@@ -74,7 +74,8 @@ func (w *watcher) askProgress() {
 func ended(resp *pb.WatchResponse, next int64) error {
 	switch oldest := resp.GetCompactRevision() + 1; {
 	case oldest > 1:
-		return kverr.ErrCompacted.Withf("revision %d was compacted: the history begins at revision %d", next, oldest).WithRevision(uint64(oldest))
+		const text = "revision %d was compacted: the history begins at revision %d"
+		return kverr.ErrCompacted.Withf(text, next, oldest-1).WithRevision(uint64(oldest))
 	case resp.GetCanceled():
 		return status.Error(codes.InvalidArgument, cmp.Or(resp.GetCancelReason(), "etcd has canceled the watch"))
 	}

@@ -52,10 +52,8 @@ func (e erasing) run(ctx context.Context, env *command.Env) (any, error) {
 	if err := e.checkSlips(ctx, env); err != nil {
 		return nil, err
 	}
-	if !e.force && e.isUnknown(ctx, env) { // a typo must not look like success
-		const text = "nothing is known of %s, neither now nor in the history. Check the spelling. " +
-			"If the history has lost the values, or their put has failed, `%s` removes them from the members' files"
-		return nil, command.NotFound(text, e.subject(), e.line(env, e.key, "-force"))
+	if !e.force && e.isUnknown(ctx, env) {
+		return nil, e.refuseUnknown(ctx, env)
 	}
 	if !e.yes {
 		question, err := e.question(ctx, env)
@@ -144,6 +142,16 @@ func (e erasing) isUnknown(ctx context.Context, env *command.Env) bool {
 		return false
 	}
 	return !slices.ContainsFunc(past.Losses, func(loss client.Loss) bool { return loss.IsErased })
+}
+
+// refuseUnknown returns the error for keys that are unknown, so that a typo does not look like success.
+func (e erasing) refuseUnknown(ctx context.Context, env *command.Env) error {
+	if _, err := e.call(ctx, env, true); err != nil { // then -force would not help, as for a user who is no admin
+		return err
+	}
+	const text = "nothing is known of %s, neither now nor in the history. Check the spelling. " +
+		"If the history has lost the values, or their put has failed, `%s` removes them from the members' files"
+	return command.NotFound(text, e.subject(), e.line(env, e.key, "-force"))
 }
 
 func (e erasing) question(ctx context.Context, env *command.Env) (string, error) {

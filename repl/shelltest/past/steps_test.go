@@ -252,6 +252,9 @@ func (r *run) erase(u *user) {
 	if r.record.isSecured && !u.isAdmin {
 		r.expect(u, line, outcome{code: exitFailed})
 	}
+	if !slices.ContainsFunc(erased, func(key string) bool { return r.record.keys[key] != absent }) {
+		line += " -force" // "A key that neither exists nor is in the history needs -force"
+	}
 	r.succeed(admin, line)
 	for _, key := range erased {
 		r.record.erase(key)

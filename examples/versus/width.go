@@ -44,12 +44,16 @@ func measureWidth(ctx context.Context, cfg *config, p *plan, dir string, r *resu
 			}
 			for _, large := range []bool{false, true} { // in this order, most rows find the keys that they need
 				for _, w := range rows {
-					if err := measureRow(ctx, cfg, desks, w, large, r); err != nil && ctx.Err() == nil {
+					err := measureRow(ctx, cfg, desks, w, large, r)
+					if ctx.Err() != nil {
+						return ctx.Err()
+					}
+					if err != nil {
 						r.Failures = append(r.Failures, fmt.Errorf("%s: %w", w.kv, err))
 					}
 				}
 			}
-			return ctx.Err()
+			return nil
 		})
 		if err != nil {
 			return err

@@ -27,10 +27,12 @@ import (
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"
+	"kv/repl/shelltest/testjob"
 	"kv/repl/shelltest/transcript"
 )
 
 func TestMain(m *testing.M) {
+	testjob.Supervise()
 	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }

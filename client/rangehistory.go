@@ -20,8 +20,8 @@ type RangeHistory struct {
 	// BeginsAtGrant says that Compacted is the revision of the user's grant, and that an admin can read further back.
 	BeginsAtGrant bool
 	// Losses are the folders that lack changes which were asked for, the latest loss first. Only WithGaps has any.
-	// No change is missing if there are none and Compacted is 0. With Limit, losses from before the oldest change
-	// that the limit admits are left out.
+	// No change is missing if there are none and Compacted is 0. If Limit has cut the list of changes short,
+	// Losses and this promise reach back only to the oldest change in that list.
 	Losses []Loss
 	// Freshness is set for a stale read.
 	Freshness *Freshness

@@ -26,6 +26,9 @@ const (
 	maxDescribedBytes = 64 << 10
 )
 
+// tooLarge is the summary of an entry with more than maxDescribedBytes.
+const tooLarge = "more commands than can be shown"
+
 // LogEntries returns the entries that a request asks for, and where the log starts and ends.
 // The caller adds the rest. Entries up to the last erasure have no details, because those show values.
 // Errors: ErrInvalid, ErrStopping.
@@ -51,10 +54,14 @@ func LogEntries(log *storage.Log, req *kvv1.LogEntriesRequest, m *fsm.Machine) (
 	erased := m.Erased()
 	for i := last; i >= first; i-- {
 		var entry raft.Log
-		switch err := log.GetLog(i, &entry); {
+		switch omitted, err := log.GetBrief(i, maxDescribedBytes, &entry); {
 		case errors.Is(err, raft.ErrLogNotFound): // it was removed meanwhile
 		case err != nil:
 			return nil, unreadable(err)
+		case omitted > 0:
+			resp.Entries = append(resp.Entries, &kvv1.LogEntry{
+				Index: i, Term: entry.Term, Size: uint64(omitted), Kind: kvv1.LogEntry_KIND_COMMAND, Summary: tooLarge,
+			})
 		default:
 			if entry.Type == raft.LogCommand && len(entry.Data) <= maxDescribedBytes {
 				entry.Data = m.Translate(i, entry.Data)
@@ -124,7 +131,7 @@ func describeConfiguration(data []byte) string {
 // describeCommands decodes the commands of an entry. It describes a single one, and counts several by kind.
 func describeCommands(data []byte) (commands []*kvv1.Command, summary string) {
 	if len(data) > maxDescribedBytes {
-		return nil, "more commands than can be shown"
+		return nil, tooLarge
 	}
 	if len(data) == 0 {
 		return nil, "check which members store entries"

@@ -121,6 +121,31 @@ func TestLogEntries(t *testing.T) {
 	}
 }
 
+// The log has its newest entries in memory. Of the older ones, large entries are not read.
+func TestLargeEntriesLookTheSameOnDiskAndInMemory(t *testing.T) {
+	t.Parallel()
+	const entries, size = 20, 1 << 20
+	log := emptyLog(t)
+	for i := range uint64(entries) {
+		if err := log.StoreLog(&raft.Log{Index: i + 1, Term: 2, Data: make([]byte, size)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if omitted, err := log.GetBrief(1, maxDescribedBytes, new(raft.Log)); omitted == 0 {
+		t.Fatalf("the first entry is still in memory: %v", err)
+	}
+	resp, err := LogEntries(log, &kvv1.LogEntriesRequest{Details: true}, fsm.New(fsm.Options{}))
+	if err != nil || len(resp.GetEntries()) != entries {
+		t.Fatalf("%d entries, %v", len(resp.GetEntries()), err)
+	}
+	for i, got := range resp.GetEntries() {
+		want := describeEntry(&raft.Log{Index: uint64(i + 1), Term: 2, Data: make([]byte, size)}, true)
+		if !proto.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
 // A member without a leader has the erasure in its log, but has not applied it.
 func TestLogShowsNoValueBeforeAnErasure(t *testing.T) {
 	t.Parallel()

@@ -130,6 +130,21 @@ func (l *Log) GetOutline(index uint64, out *raft.Log) error {
 	return l.get(index, out, location.readOutline)
 }
 
+// GetBrief is GetOutline for an entry whose Data and Extensions have more than maxBytes, and GetLog for any other. It
+// returns the number of bytes that it has left out. It is for showing the log to a person.
+func (l *Log) GetBrief(index uint64, maxBytes int, out *raft.Log) (omitted int, err error) {
+	err = l.get(index, out, func(at location, index uint64, out *raft.Log) error {
+		size := at.size - entryHeader
+		if size <= maxBytes {
+			return at.read(index, out)
+		}
+		err := at.readOutline(index, out)
+		omitted = size - len(out.Data) - len(out.Extensions)
+		return err
+	})
+	return omitted, err
+}
+
 func (l *Log) get(index uint64, out *raft.Log, read func(location, uint64, *raft.Log) error) error {
 	defer l.failure.report()
 	l.mu.RLock()

@@ -39,3 +39,25 @@ func TestOutline(t *testing.T) {
 		t.Errorf("after the last entry: %v", err)
 	}
 }
+
+func TestBriefLeavesOutOnlyLargeCommands(t *testing.T) {
+	t.Parallel()
+	const limit = 1000
+	l := mustOpen(t, t.TempDir(), Options{CacheBytes: 1})
+	for i, tt := range []struct {
+		kind          raft.LogType
+		size, omitted int
+	}{
+		{raft.LogCommand, limit, 0},
+		{raft.LogCommand, limit + 1, limit + 1},
+		{raft.LogConfiguration, limit + 1, 0},
+	} {
+		index := uint64(i + 1)
+		store(t, l, &raft.Log{Index: index, Term: 7, Type: tt.kind, Data: make([]byte, tt.size)})
+		var got raft.Log
+		omitted, err := l.GetBrief(index, limit, &got)
+		if err != nil || omitted != tt.omitted || len(got.Data) != tt.size-tt.omitted || got.Term != 7 {
+			t.Errorf("%+v: term %d, %d bytes read and %d left out, %v", tt, got.Term, len(got.Data), omitted, err)
+		}
+	}
+}

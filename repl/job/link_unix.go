@@ -6,6 +6,7 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -22,9 +23,8 @@ import (
 type plan struct {
 	Path      string
 	Args, Env []string
-	// With HasInput, the program reads Input from a pipe.
+	// With HasInput, the program reads from a pipe what the orders addInput have brought since the previous job.
 	HasInput bool
-	Input    []byte
 	// Group is the job's process group. Caller is kv's, or 0 if that is outside of kv's PID namespace.
 	Group, Caller int
 	// Locked: the job runs under a lock. After MaxSilence without an order it gets SIGTERM, and after
@@ -40,13 +40,15 @@ type plan struct {
 type order struct {
 	Kind   orderKind
 	Signal syscall.Signal
-	Plan   *plan // of startJob
+	Plan   *plan  // of startJob
+	Input  []byte // of addInput
 }
 
 type orderKind uint8
 
 const (
 	heartbeat   orderKind = iota
+	addInput              // keep a piece of the input of the next job
 	startJob              // only after a job that has not reported programEnded
 	signalJob             // send the signal to the job's group and the program
 	signalStray           // the job's group has got the signal; send it to the program if that has left the group
@@ -173,6 +175,23 @@ func (l *link) send(o order) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_ = l.orders.Encode(o) // the end of the reports tells of a helper that is gone
+}
+
+// sendInput sends the input of the next job. It sends pieces, because package gob copies a large message many times.
+func (l *link) sendInput(in io.Reader) error {
+	piece := make([]byte, 32<<10)
+	for {
+		n, err := in.Read(piece)
+		if n > 0 {
+			l.send(order{Kind: addInput, Input: piece[:n]})
+		}
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // beat sends heartbeats until stop is called.

@@ -3,11 +3,9 @@
 package job
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -70,15 +68,21 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	defer func() { j.releaseStop() }()
 
 	p := &plan{Path: cmd.Path, Args: cmd.Args, Env: cmd.Environ(), Caller: syscall.Getpgrp()}
+	input := cmd.Stdin
 	if j.Series == nil {
 		j.Series = new(Series)
 		defer j.Close()
 	} else {
-		p.Input, err = io.ReadAll(cmd.Stdin)
 		p.HasInput, cmd.Stdin = true, nil
 	}
-	if err := cmp.Or(err, j.startHelpers(cmd)); err != nil {
+	if err := j.startHelpers(cmd); err != nil {
 		return 0, err
+	}
+	if p.HasInput {
+		if err := j.supervisor.sendInput(input); err != nil {
+			j.Close() // the next job must not get a part of this input
+			return 0, err
+		}
 	}
 	p.Group = j.relay.cmd.Process.Pid
 	if len(p.Args) == 0 { // as in package exec

@@ -1,6 +1,8 @@
 package job
 
 import (
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/iotest"
 )
 
 // newSeries returns a function that runs a line as the next job of a series, and returns what it has printed.
@@ -40,6 +43,19 @@ func TestSeriesSharesHelpersButNothingElse(t *testing.T) {
 	}
 	if last := next(helpersAndSignals, ""); last != first {
 		t.Errorf("the first job printed %q, and the last %q", first, last)
+	}
+}
+
+func TestInputThatBreaksOffReachesNoJob(t *testing.T) {
+	t.Parallel()
+	series, next := newSeries(t)
+	cmd := exec.Command("true")
+	cmd.Stdin = io.MultiReader(strings.NewReader("part"), iotest.ErrReader(io.ErrUnexpectedEOF))
+	if _, err := run(t.Context(), cmd, nil, Terms{Series: series}); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("the job ended with the error %v", err)
+	}
+	if got := next("cat", "whole"); got != "whole" {
+		t.Errorf("the next job read %q", got)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 // is stopped or killed. One goroutine does all its work.
 type supervisor struct {
 	plan
+	input   [][]byte // of the program, in pieces
 	reports *gob.Encoder
 	// adopts: the orphans among the program's descendants become children of this process.
 	adopts bool
@@ -40,11 +41,16 @@ type supervisor struct {
 func supervisorMain(orders <-chan order, reports *gob.Encoder) {
 	adopts, children := adoptOrphans(), make(chan os.Signal, 1)
 	signal.Notify(children, syscall.SIGCHLD)
+	var input [][]byte
 	for o := range orders {
-		if o.Kind != startJob { // it was meant for the previous job
+		if o.Kind == addInput {
+			input = append(input, o.Input)
+		}
+		if o.Kind != startJob { // any other order was meant for the previous job
 			continue
 		}
-		s := &supervisor{plan: *o.Plan, reports: reports, adopts: adopts}
+		s := &supervisor{plan: *o.Plan, input: input, reports: reports, adopts: adopts}
+		input = nil
 		signal.Notify(children, syscall.SIGTTOU) // the program would inherit that it is ignored
 		last := report{StartError: s.start()}
 		signal.Ignore(syscall.SIGTTOU) // see setForeground
@@ -84,7 +90,9 @@ func (s *supervisor) start() syscall.Errno {
 		attr.Files[0] = in.Fd()
 		go func() {
 			defer out.Close()
-			_, _ = out.Write(s.Input) // the program need not read it
+			for _, piece := range s.input {
+				_, _ = out.Write(piece) // the program need not read it
+			}
 		}()
 	}
 	var err error

@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -94,7 +95,7 @@ func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.S
 			}
 		}
 	})
-	var input bytes.Buffer
+	var input pieces // all of it is printed first, so that a Ctrl-C in that time starts no program
 	printer := print.Printer{Out: &input, Format: print.JSONLines}
 	if err := printer.Value(pairs, 0); err != nil {
 		return err
@@ -110,4 +111,13 @@ func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.S
 	}
 	text := fmt.Sprintf("the program ended with exit code %d for the keys of revision %d", code, s.Revision())
 	return &print.ScriptError{ExitCode: code, Text: text}
+}
+
+// pieces is a buffer for a large text. Unlike a bytes.Buffer, it does not copy the text when it grows.
+type pieces struct{ net.Buffers }
+
+// Write implements io.Writer.
+func (p *pieces) Write(text []byte) (int, error) {
+	p.Buffers = append(p.Buffers, bytes.Clone(text))
+	return len(text), nil
 }

@@ -50,8 +50,10 @@ func LogEntries(log *storage.Log, req *kvv1.LogEntriesRequest, m *fsm.Machine) (
 		limit = min(uint64(req.GetLimit()), maxEntries)
 	}
 	first = max(first, req.GetFrom(), 1, last-min(last, limit)+1)
-	applied, _ := m.Applied()
-	erased := m.Erased()
+	hidden := last // the newest entry without details
+	if req.GetDetails() {
+		hidden = lastErasure(log, m, first, resp.GetLastIndex())
+	}
 	for i := last; i >= first; i-- {
 		var entry raft.Log
 		switch omitted, err := log.GetBrief(i, maxDescribedBytes, &entry); {
@@ -66,22 +68,35 @@ func LogEntries(log *storage.Log, req *kvv1.LogEntriesRequest, m *fsm.Machine) (
 			if entry.Type == raft.LogCommand && len(entry.Data) <= maxDescribedBytes {
 				entry.Data = m.Translate(i, entry.Data)
 			}
-			if i > max(applied, erased) && hasErasure(&entry) { // a member without a leader does not apply its log
-				erased = i
-			}
-			resp.Entries = append(resp.Entries, describeEntry(&entry, req.GetDetails() && i > erased))
+			resp.Entries = append(resp.Entries, describeEntry(&entry, i > hidden))
 		}
 	}
 	slices.Reverse(resp.Entries)
 	return resp, nil
 }
 
-func hasErasure(l *raft.Log) bool {
+// lastErasure returns the index of the newest entry that may have erased values. A member without a leader does not
+// apply its log, so it also looks at those entries from first to last that the machine has not seen.
+func lastErasure(log *storage.Log, m *fsm.Machine, first, last uint64) uint64 {
+	applied, _ := m.Applied()
+	erased := m.Erased()
+	for i := last; i >= first && i > max(applied, erased); i-- {
+		var entry raft.Log
+		if omitted, err := log.GetBrief(i, maxDescribedBytes, &entry); err != nil || omitted > 0 || mayErase(&entry) {
+			return i
+		}
+	}
+	return erased
+}
+
+// mayErase reports whether an entry has an erasure, or is too large to be searched for one.
+func mayErase(l *raft.Log) bool {
 	if l.Type != raft.LogCommand {
 		return false
 	}
 	commands, _ := describeCommands(l.Data)
-	return slices.ContainsFunc(commands, func(c *kvv1.Command) bool { return c.GetErase() != nil })
+	return len(l.Data) > maxDescribedBytes ||
+		slices.ContainsFunc(commands, func(c *kvv1.Command) bool { return c.GetErase() != nil })
 }
 
 func unreadable(err error) error {

@@ -149,18 +149,26 @@ func TestLargeEntriesLookTheSameOnDiskAndInMemory(t *testing.T) {
 // A member without a leader has the erasure in its log, but has not applied it.
 func TestLogShowsNoValueBeforeAnErasure(t *testing.T) {
 	t.Parallel()
-	log := emptyLog(t)
 	put := func(value string) *kvv1.Command {
 		return &kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: []byte("k"), Value: []byte(value)}}}
 	}
 	erase := &kvv1.Command{Op: &kvv1.Command_Erase{Erase: &kvv1.EraseRequest{Key: []byte("k")}}}
-	for i, c := range []*kvv1.Command{put("secret"), erase, put("later")} {
-		if err := log.StoreLog(&raft.Log{Index: uint64(i + 1), Term: 1, Data: encode(t, c)}); err != nil {
-			t.Fatal(err)
+	for name, erasure := range map[string][]byte{
+		"alone":            encode(t, erase),
+		"in a large entry": encode(t, erase, put(strings.Repeat("x", maxDescribedBytes))),
+	} {
+		log := emptyLog(t)
+		for i, data := range [][]byte{encode(t, put("secret")), erasure, encode(t, put("later"))} {
+			if err := log.StoreLog(&raft.Log{Index: uint64(i + 1), Term: 1, Data: data}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	resp, err := LogEntries(log, &kvv1.LogEntriesRequest{Details: true}, fsm.New(fsm.Options{}))
-	if shown := resp.String(); err != nil || strings.Contains(shown, "secret") || !strings.Contains(shown, "later") {
-		t.Errorf("the log is %s, %v", shown, err)
+		for _, to := range []uint64{1, 3} {
+			resp, err := LogEntries(log, &kvv1.LogEntriesRequest{To: to, Details: true}, fsm.New(fsm.Options{}))
+			shown := resp.String()
+			if err != nil || strings.Contains(shown, "secret") || strings.Contains(shown, "later") != (to == 3) {
+				t.Errorf("with an erasure %s, the log up to %d is %s, %v", name, to, shown, err)
+			}
+		}
 	}
 }

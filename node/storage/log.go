@@ -131,7 +131,8 @@ func (l *Log) GetOutline(index uint64, out *raft.Log) error {
 }
 
 // GetBrief is GetOutline for an entry whose Data and Extensions have more than maxBytes, and GetLog for any other. It
-// returns the number of bytes that it has left out. It is for showing the log to a person.
+// returns the number of bytes that it has left out. It is only for showing the log to a person, because it does not
+// notice if the header of such an entry was damaged after the log was opened.
 func (l *Log) GetBrief(index uint64, maxBytes int, out *raft.Log) (omitted int, err error) {
 	err = l.get(index, out, func(at location, index uint64, out *raft.Log) error {
 		size := at.size - entryHeader

@@ -5,7 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -100,7 +100,7 @@ func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.S
 	if err := printer.Value(pairs, 0); err != nil {
 		return err
 	}
-	how := command.Program{In: &input, Series: &p.series}
+	how := command.Program{In: io.MultiReader(input...), Series: &p.series}
 	for _, v := range new(event).variables() { // an outer watch may have set them
 		how.Variables = append(how.Variables, v.name)
 	}
@@ -114,10 +114,10 @@ func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.S
 }
 
 // pieces is a buffer for a large text. Unlike a bytes.Buffer, it does not copy the text when it grows.
-type pieces struct{ net.Buffers }
+type pieces []io.Reader
 
 // Write implements io.Writer.
 func (p *pieces) Write(text []byte) (int, error) {
-	p.Buffers = append(p.Buffers, bytes.Clone(text))
+	*p = append(*p, bytes.NewReader(bytes.Clone(text)))
 	return len(text), nil
 }

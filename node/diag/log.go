@@ -76,7 +76,7 @@ func LogEntries(log *storage.Log, req *kvv1.LogEntriesRequest, m *fsm.Machine) (
 }
 
 // lastErasure returns the index of the newest entry that may have erased values. A member without a leader does not
-// apply its log, so it also looks at those entries from first to last that the machine has not seen.
+// apply its log, so lastErasure also searches those entries from first to last that are not yet applied.
 func lastErasure(log *storage.Log, m *fsm.Machine, first, last uint64) uint64 {
 	applied, _ := m.Applied()
 	erased := m.Erased()

@@ -95,7 +95,7 @@ func (p *program) runForState(ctx context.Context, env *command.Env, s *mirror.S
 			}
 		}
 	})
-	var input pieces // all of it is printed first, so that a Ctrl-C in that time starts no program
+	var input pieces // all keys are printed first, so that no program starts after a Ctrl-C in that time
 	printer := print.Printer{Out: &input, Format: print.JSONLines}
 	if err := printer.Value(pairs, 0); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package etcd_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -177,8 +178,14 @@ func TestMemoryOfLargeRevision(t *testing.T) {
 	if !attacker.conn.WaitForStateChange(c.ctx, connectivity.Ready) {
 		t.Fatal("the member keeps a gigabyte for one connection")
 	}
-	s := c.watch()
+	// The client now reads a gigabyte. On a busy machine that outlasts c.ctx, so each watch has its own minute.
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stuck := time.AfterFunc(time.Minute, cancel)
+	defer stuck.Stop()
+	s := watchStream{must(c.Watch(ctx))}
 	for range streams { // a client that reads its watches keeps its connection
+		stuck.Reset(time.Minute)
 		s.create(all)
 		for events := 0; events < keys; {
 			events += len(s.next().GetEvents())

@@ -2,6 +2,6 @@
 apiVersion: v2
 name: kv
 description: A secured cluster of kv, a replicated key-value store
-version: 0.3.2
-appVersion: "0.13.0"
+version: 0.3.3
+appVersion: "0.14.0"
 kubeVersion: ">=1.27.0-0" # for the retention policy of claims

@@ -1,6 +1,6 @@
 # The manual's page operate/kubernetes.md says how to install, scale and restore a cluster.
 
-# The image that you have built from the Dockerfile, such as registry.example.com/kv:0.13.0. Required.
+# The image that you have built from the Dockerfile, such as registry.example.com/kv:0.14.0. Required.
 image: ""
 # Secrets for pulling it, as in a Pod: [{name: registry}].
 imagePullSecrets: []

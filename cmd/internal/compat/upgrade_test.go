@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 	"kv/repl/check"
 	"kv/repl/load"
 )
@@ -28,8 +29,11 @@ type upgrade struct {
 	history          *check.History
 }
 
+// releaseVersion is the highest cluster version of the release.
+const releaseVersion = kvv1.Version7
+
 // keepsWayBack is the flag with which a cluster stays at the version of the release.
-const keepsWayBack = "-max-cluster-version 6"
+var keepsWayBack = fmt.Sprint("-max-cluster-version ", releaseVersion)
 
 // A cluster of the release is upgraded member by member, as the manual says. Clients of both versions write all the
 // time. One run has a delay between the members, at which leaders pipeline their appends.
@@ -61,11 +65,15 @@ func TestRollingUpgrade(t *testing.T) {
 
 			u.expectAdmission()
 			u.restart(n1, current, "")
-			u.awaitVersion(6) // n4 runs the release
+			u.awaitVersion(releaseVersion) // n4 runs the release
 			u.restart(u.members[3], current, "")
-			u.awaitVersion(7)
+			u.awaitVersion(kvv1.ProtocolVersion)
 			u.expectPlans()
-			u.expectRefusal(n2)
+			if kvv1.ProtocolVersion > releaseVersion {
+				u.expectRefusal(n2)
+			} else {
+				u.restart(n2, release, "") // the way back stays open
+			}
 			u.expectKeys(stopOldWriter())
 			u.expectNoLoss()
 		})

@@ -1,4 +1,4 @@
-// Package words puts events and quantities into words, so that the shell and the log of a node
+// Package words puts quantities into words, so that the shell and the log of a node
 // say the same. The texts are for people and may change.
 package words
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/internal/eventwords"
 	"kv/internal/words"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -71,7 +72,7 @@ func (w *writer) log(ctx context.Context, e *kvv1.Event) {
 	if !w.Logger.Enabled(ctx, level) {
 		return
 	}
-	r := slog.NewRecord(time.Unix(0, e.GetWallNs()), level, words.Event(e), 0)
+	r := slog.NewRecord(time.Unix(0, e.GetWallNs()), level, eventwords.Sentence(e), 0)
 	for _, a := range []slog.Attr{
 		slog.String("event", words.Enum(e.GetKind())),
 		slog.String("member", e.GetMember()),

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/internal/words"
+	"kv/internal/eventwords"
 	"kv/node/diag"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -42,7 +42,8 @@ func (w *witness) checkEvents() (lies []string) {
 	for _, events := range all {
 		for i, e := range events {
 			if why := p.refute(e, events[:i]); why != "" {
-				lies = append(lies, fmt.Sprintf("%s %q, but %s", timeOf(e).UTC().Format("04:05.0000"), words.Event(e), why))
+				at := timeOf(e).UTC().Format("04:05.0000")
+				lies = append(lies, fmt.Sprintf("%s %q, but %s", at, eventwords.Sentence(e), why))
 			}
 		}
 	}
@@ -245,7 +246,7 @@ func (p past) refuteVoter(e *kvv1.Event) string {
 		if e.GetOther() == self {
 			elected := slices.ContainsFunc(p.find(query{method: vote, from: self}), func(m message) bool { return m.granted && !m.answered.After(at) })
 			led := elected || p.sent(query{method: appendEntries, from: self, until: at}) // the first append waits for the disk
-			return unless(led && !strings.Contains(words.Event(e), "following"), "it has not led")
+			return unless(led && !strings.Contains(eventwords.Sentence(e), "following"), "it has not led")
 		}
 		return unless(p.sent(query{method: appendEntries, from: e.GetOther(), to: self, until: at}), "it has never heard from that leader")
 	case kvv1.Event_CAUSE_ALREADY_VOTED:
@@ -266,5 +267,6 @@ func (p past) refuteFailure(e *kvv1.Event) string {
 	at := timeOf(e)
 	open := slices.DeleteFunc(slices.Clone(p.writes), func(w write) bool { return at.Before(w.began) || at.After(w.ended) })
 	failed := slices.ContainsFunc(open, func(w write) bool { return !w.acknowledged })
-	return unless(len(open) == 0 || failed || !aboutWrites.MatchString(words.Event(e)), "all writes of that time have succeeded")
+	isAboutWrites := aboutWrites.MatchString(eventwords.Sentence(e))
+	return unless(len(open) == 0 || failed || !isAboutWrites, "all writes of that time have succeeded")
 }

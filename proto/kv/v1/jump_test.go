@@ -1,13 +1,15 @@
-package kvv1
+package kvv1_test
 
 import (
 	"testing"
 	"time"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
-const gap = RevisionGap
+const gap = kvv1.RevisionGap
 
-func jumped(known uint64, now time.Time) uint64 { return known + gap + ClockJump(known, now) }
+func jumped(known uint64, now time.Time) uint64 { return known + gap + kvv1.ClockJump(known, now) }
 
 // Of two backups of one cluster, the one that is restored later continues higher, also if the cluster has jumped.
 func TestLaterJumpEndsHigher(t *testing.T) {

@@ -4,29 +4,29 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/internal/words"
+	"kv/internal/eventwords"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/print"
 )
 
 // sentence says what happened, in the words of the member's log.
-func sentence(e client.Event) string { return print.Visible(words.Event(messageOf(e))) }
+func sentence(e client.Event) string { return print.Visible(eventwords.Sentence(messageOf(e))) }
 
 // predicate says what the member that recorded an event did, and why.
 func predicate(e client.Event) string {
-	return strings.TrimPrefix(words.Event(messageOf(e)), e.Member+" ")
+	return strings.TrimPrefix(eventwords.Sentence(messageOf(e)), e.Member+" ")
 }
 
 // verbPhrase says what a member did, or what was done to a node of a playground.
 func verbPhrase(e client.Event) string {
-	what, _ := words.EventParts(messageOf(e))
+	what, _ := eventwords.Parts(messageOf(e))
 	return what
 }
 
 // reason says why a member did what it did, "" if the event does not tell.
 func reason(e client.Event) string {
-	_, why := words.EventParts(messageOf(e))
+	_, why := eventwords.Parts(messageOf(e))
 	return why
 }
 

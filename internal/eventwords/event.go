@@ -1,4 +1,6 @@
-package words
+// Package eventwords puts the events of a member into words, so that the shell and the log of a node say the same.
+// It is not a part of package words, because the type of an event makes a program link gRPC.
+package eventwords
 
 import (
 	"cmp"
@@ -6,15 +8,16 @@ import (
 	"strings"
 	"time"
 
+	"kv/internal/words"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
-// Event says what happened, without a full stop at the end. It begins with the member that
+// Sentence says what happened, without a full stop at the end. It begins with the member that
 // recorded the event or, in a playground, with the node that something was done to.
 // Names and errors are not escaped.
-func Event(e *kvv1.Event) string {
+func Sentence(e *kvv1.Event) string {
 	subject := e.Member
 	switch e.Kind {
 	case kvv1.Event_KIND_ACTION:
@@ -29,20 +32,20 @@ func Event(e *kvv1.Event) string {
 	case kvv1.Event_KIND_FAULT_ENDED:
 		return fmt.Sprint("fault healed: ", fault.Of(e.Fault))
 	}
-	what, why := EventParts(e)
+	what, why := Parts(e)
 	if why == "" {
 		return subject + " " + what
 	}
 	return subject + " " + what + ": " + why
 }
 
-// EventParts returns the parts of the sentence of Event that follow its subject: what the
+// Parts returns the parts of a Sentence that follow its subject: what the
 // member did, and why. why is "" if the event does not tell.
-func EventParts(e *kvv1.Event) (what, why string) {
+func Parts(e *kvv1.Event) (what, why string) {
 	return verbPhrase(e), reason(e)
 }
 
-func duration(e *kvv1.Event) string { return Duration(time.Duration(e.DurationNs)) }
+func duration(e *kvv1.Event) string { return words.Duration(time.Duration(e.DurationNs)) }
 
 func failure(e *kvv1.Event) *kverr.Error { return kverr.FromFailure(e.Failure) }
 
@@ -87,7 +90,7 @@ func verbPhrase(e *kvv1.Event) string {
 		return "offered to take over from the leader " + e.Peer
 	case kvv1.Event_KIND_WRITE_FAILED:
 		// A member sees only attempts. An earlier or a later one, at any member, may have made the write.
-		attempts := Count(max(e.Count, 1), "attempt") + " to write"
+		attempts := words.Count(max(e.Count, 1), "attempt") + " to write"
 		if e.Failure != nil && failure(e).Outcome == kverr.Unknown {
 			return "could not tell the outcome of " + attempts
 		}
@@ -97,9 +100,9 @@ func verbPhrase(e *kvv1.Event) string {
 		if e.OtherTerm > e.LogTerm {
 			terms = fmt.Sprintf("terms %d to %d", e.LogTerm, e.OtherTerm)
 		}
-		entries := Count(e.Count, "uncommitted entry")
+		entries := words.Count(e.Count, "uncommitted entry")
 		if e.Cause == kvv1.Event_CAUSE_AFTER_LIE {
-			entries = Count(e.Count, "entry")
+			entries = words.Count(e.Count, "entry")
 		}
 		const replaced = "replaced %s of %s, from index %d on, with those of the leader %s"
 		return fmt.Sprintf(replaced, entries, terms, e.Index, e.Peer)
@@ -163,7 +166,7 @@ func snapshot(e *kvv1.Event, done, failed, peer string) string {
 	if e.Failure != nil {
 		done = "could not " + failed
 	}
-	return fmt.Sprintf("%s a snapshot up to index %d (%s)%s", done, e.Index, Size(e.Count), peer)
+	return fmt.Sprintf("%s a snapshot up to index %d (%s)%s", done, e.Index, words.Size(e.Count), peer)
 }
 
 // vote says what a member did in an election. A pre-vote asks whether a candidate would win.
@@ -200,7 +203,7 @@ func reason(e *kvv1.Event) string {
 		return failure(e).Text
 	case e.Kind == kvv1.Event_KIND_OFFERED_TO_LEAD:
 		return fmt.Sprintf("it could not connect to the Raft port of %s, which did not serve %s either",
-			e.Peer, List(e.Votes))
+			e.Peer, words.List(e.Votes))
 	}
 	switch e.Cause {
 	case kvv1.Event_CAUSE_NO_LEADER:
@@ -225,7 +228,7 @@ func reason(e *kvv1.Event) string {
 	case kvv1.Event_CAUSE_ONLY_VOTER:
 		return "it is the only voter"
 	case kvv1.Event_CAUSE_ELECTED:
-		return fmt.Sprintf("it got %d of %d votes, from %s", len(e.Votes), e.Voters, List(e.Votes))
+		return fmt.Sprintf("it got %d of %d votes, from %s", len(e.Votes), e.Voters, words.List(e.Votes))
 	case kvv1.Event_CAUSE_ELECTION_LOST:
 		return "another candidate won the election"
 	case kvv1.Event_CAUSE_LEADER_FOUND:

@@ -117,11 +117,9 @@ func heap() int64 {
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
-func secured(c *node.Config) { c.Secure = true }
-
 // onBothPorts runs a test against each port of a secured node. The attacker has a valid certificate.
 func onBothPorts(t *testing.T, do func(t *testing.T, n *node.Node, address string)) {
-	n := openNode(testContext(t), t, secured)
+	n := openSecured(testContext(t), t, nil)
 	t.Run("clients", func(t *testing.T) { do(t, n, n.KVAddress()) })
 	t.Run("members", func(t *testing.T) { do(t, n, n.RaftAddress()) })
 }
@@ -202,7 +200,7 @@ func TestMemoryOfUnreadWatches(t *testing.T) {
 	connections := testsched.Size[int64](t, 1, 3)
 	watches := 3000 * connections
 	ctx := testContext(t)
-	n := openNode(ctx, t, secured)
+	n := openSecured(ctx, t, nil)
 	for i := range 250 {
 		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 100<<10))
 	}

@@ -19,6 +19,7 @@ import (
 	"kv/internal/dial"
 	"kv/node"
 	"kv/node/consensus"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	"kv/node/transport"
@@ -108,9 +109,7 @@ func (s *site) found() {
 		return
 	}
 	if s.secured {
-		secret, err := node.NewSecret("", false)
-		s.secret = s.dir("secret")
-		s.must(errors.Join(err, os.WriteFile(s.secret, secret, 0o600)))
+		s.secret = testcluster.WriteSecret(s.root)
 	}
 	cfg := s.config("n1")
 	s.open(cfg)

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/internal/dial"
-	"kv/internal/pki"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/proto/fault"
@@ -63,6 +63,15 @@ func openNode(ctx context.Context, t *testing.T, tune func(*node.Config)) *node.
 		t.Fatal(err)
 	}
 	t.Cleanup(n.Kill)
+	awaitReady(ctx, t, n)
+	return n
+}
+
+// openSecured is openNode for a secured cluster.
+func openSecured(ctx context.Context, t *testing.T, tune func(*node.Config)) *node.Node {
+	t.Helper()
+	timeouts := func(cfg *node.Config) { cfg.HeartbeatTimeout, cfg.StallTimeout = 100*time.Millisecond, time.Minute }
+	n := testcluster.StartNode(t, "n1", "", timeouts, tune).Node
 	awaitReady(ctx, t, n)
 	return n
 }
@@ -151,14 +160,11 @@ func api(t *testing.T, n *node.Node) apiClient {
 // tlsOf returns the configuration of a client with a node's own credentials; nil if the node is open.
 func tlsOf(t *testing.T, n *node.Node) *tls.Config {
 	t.Helper()
-	if n.CredentialsFile() == "" {
-		return nil
-	}
-	c, err := pki.ReadCredentials(n.CredentialsFile())
+	cfg, err := testcluster.ClientTLS(n.CredentialsFile())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}
+	return cfg
 }
 
 // each calls do with each message of a stream, and returns the error that ends it.

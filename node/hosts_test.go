@@ -14,7 +14,7 @@ func TestExtraHostsInCertificate(t *testing.T) {
 		given []string
 		valid bool
 	}{{[]string{"lb.example.com", "*.kv.svc", "192.0.2.7"}, true}, {nil, true}, {[]string{}, false}, {nil, false}} {
-		n := openNode(ctx, t, func(cfg *node.Config) { cfg.DataDir, cfg.Secure, cfg.ExtraHosts = dir, true, start.given })
+		n := openSecured(ctx, t, func(cfg *node.Config) { cfg.DataDir, cfg.ExtraHosts = dir, start.given })
 		for _, host := range []string{"lb.example.com", "kv-0.kv.svc", "192.0.2.7"} {
 			if err := tlsOf(t, n).Certificates[0].Leaf.VerifyHostname(host); (err == nil) != start.valid {
 				t.Errorf("started with %#v: %s: %v", start.given, host, err)

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/playground/faultnet"
 	"kv/node/playground/memnet"
@@ -122,11 +123,7 @@ func newMachines(t *testing.T, tune func(*node.Config)) *machines {
 
 // initMachines returns a secured cluster, made as with -peers and `kv init`.
 func initMachines(t *testing.T, hook storage.DiskHook) *machines {
-	secret, err := node.NewSecret("", false)
-	file := filepath.Join(t.TempDir(), "kv.secret")
-	if err != nil || os.WriteFile(file, secret, 0o600) != nil {
-		t.Fatal("cannot write a secret", err)
-	}
+	file := testcluster.WriteSecret(t.TempDir())
 	peers := []string{"n1:8080", "n2:8080", "n3:8080"}
 	c := newMachines(t, func(cfg *node.Config) { cfg.Peers, cfg.SecretFile, cfg.DiskHook = peers, file, hook })
 	if _, err := (node.Init{Addresses: peers, SecretFile: file, Network: c.all[0].host}).Run(testContext(t)); err != nil {
@@ -376,7 +373,7 @@ func TestSecuredNodeRefusesLogEntriesInItsProcess(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)
-		_, err := openNode(ctx, t, secured).LogEntries(ctx, new(kvv1.LogEntriesRequest))
+		_, err := openSecured(ctx, t, nil).LogEntries(ctx, new(kvv1.LogEntriesRequest))
 		fails(t, "read the log", err, kverr.ErrUnauthenticated)
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -90,10 +91,7 @@ func (c *storedCluster) awaitNewestVersion(ctx context.Context, cl *client.Clien
 
 func TestReleaseFullBackupKeepsItsAuthors(t *testing.T) {
 	forEachTimedRelease(t, func(t *testing.T, c *storedCluster) {
-		ctx, secretFile := testContext(t), filepath.Join(c.dir, "kv.secret")
-		if err := os.WriteFile(secretFile, must(node.NewSecret("", false)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		ctx, secretFile := testContext(t), testcluster.WriteSecret(c.dir)
 		cl := restoreFull(ctx, t, filepath.Join(c.dir, "full", "authors.kv"), secretFile)
 		c.checkStamps(ctx, cl, "", "full/authors.json")
 	})

@@ -9,7 +9,6 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
-	"kv/node"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -61,21 +60,16 @@ func TestEmptyNodeIsNoProofOfARestore(t *testing.T) {
 		old := startPeers(t, 1, "", untuned)
 		must(0, old.init(nil))
 		file := saved(t, old.dial(), true)
-		var configs []node.Config
-		p := startPeers(t, 3, "", func(c *node.Config) { configs = append(configs, *c) })
+		p := startPeers(t, 3, "", untuned)
 		must(0, p.init(file))
 		all := p.Addresses
-		for i, cfg := range configs {
+		for i, n := range p.Nodes {
 			time.Sleep(time.Minute) // until all three vote
-			raftAddress := p.nodes[i].RaftAddress()
-			p.nodes[i].Kill()
-			tcp := testsched.TCP(t)
-			cfg.DataDir = t.TempDir()
-			cfg.KVListener, cfg.RaftListener = must(tcp.Listen(all[i])), must(tcp.Listen(raftAddress))
-			p.nodes[i] = must(node.Open(cfg))
+			n.Config.DataDir = t.TempDir()
+			n.Restart()
 			p.Addresses = all[i : i+1]
 			if err := p.init(file); !errors.Is(err, client.ErrAlreadyMember) {
-				t.Errorf("at the empty node %s: %v", cfg.Name, err)
+				t.Errorf("at the empty node %s: %v", n.Name(), err)
 			}
 		}
 	})
@@ -91,7 +85,7 @@ func TestInterruptedRestoreIsCompleted(t *testing.T) {
 			file := saved(t, old.dial(), true)
 			ctx, interrupt := context.WithCancel(t.Context())
 			defer interrupt()
-			first := p.Init
+			first := p.Init()
 			first.Addresses, first.Waiting = p.Addresses[:1], func(error) { interrupt() }
 			first.From = func(yield func(*kvv1.BackupPart, error) bool) {
 				must(backup.NewReader(bytes.NewReader(file))).Parts()(yield)

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -16,7 +14,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/client/concurrency"
-	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 )
 
@@ -25,18 +23,11 @@ import (
 func TestDrill(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		ctx, dir := t.Context(), t.TempDir()
-		secret := filepath.Join(dir, "kv.secret")
-		must(0, os.WriteFile(secret, must(node.NewSecret("", false)), 0o600))
-		nodes := startPeers(t, 3, secret, untuned)
+		ctx, nodes := t.Context(), startPeers(t, 3, testcluster.WriteSecret(t.TempDir()), untuned)
 		must(0, nodes.init(nil))
 		admin := nodes.admin()
 		user := func(name string, grants client.Grants) *client.Client {
-			must(0, admin.AddUser(ctx, name, grants))
-			token, file := must(admin.CreateToken(ctx, client.TokenRequest{User: name})), filepath.Join(dir, name)
-			login := must(client.Login(ctx, nodes.Addresses, token, client.WithDialOptions(testsched.DialOption(t))))
-			must(0, login.Write(file, time.Now()))
-			return nodes.dial(client.WithCredentials(file))
+			return nodes.dial(client.WithCredentials(nodes.AddUser(name, grants).File))
 		}
 		shop := user("shop", client.Grants{Read: []string{"shop/"}, Write: []string{"shop/"}})
 		billing := user("billing", client.Grants{Read: []string{"billing/"}, Write: []string{"billing/"}})

@@ -251,8 +251,8 @@ func TestStaleBackupHasExpiry(t *testing.T) {
 		if got := left(); got != 50*time.Second {
 			t.Errorf("with a leader, %v are left", got)
 		}
-		p.nodes[1].Kill()
-		p.nodes[2].Kill()
+		p.Nodes[1].Kill()
+		p.Nodes[2].Kill()
 		for must(c.Status(t.Context(), p.Addresses[0])).Leader.Name != "" {
 			time.Sleep(time.Second)
 		}

@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -20,6 +17,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
@@ -34,41 +32,25 @@ func must[T any](v T, err error) T {
 
 // peers are nodes that run with -peers.
 type peers struct {
-	node.Init
-	tb    testing.TB
-	nodes []*node.Node
+	*testcluster.Cluster
+	tb testing.TB
 }
 
 // startPeers starts empty nodes. secret is "" for open ones.
 func startPeers(tb testing.TB, count int, secret string, tune func(*node.Config)) *peers {
-	tcp := testsched.TCP(tb)
-	p := &peers{tb: tb, SecretFile: secret, Network: tcp.Network}
-	var listeners []net.Listener
-	for i := range count {
-		listeners = append(listeners, must(tcp.Listen("127.0.0.1:0")))
-		p.Addresses = append(p.Addresses, listeners[i].Addr().String())
-	}
-	for i, l := range listeners {
-		cfg := node.Config{
-			Name: fmt.Sprint("n", i+1), DataDir: tb.TempDir(), Peers: p.Addresses, SecretFile: secret,
-			KVListener: l, RaftListener: must(tcp.Listen("127.0.0.1:0")), Network: tcp.Network,
-		}
-		tune(&cfg)
-		p.nodes = append(p.nodes, must(node.Open(cfg)))
-	}
-	tb.Cleanup(p.kill)
-	return p
+	defaultSegments := func(cfg *node.Config) { cfg.SegmentBytes = 0 } // the benchmark writes a million keys
+	return &peers{testcluster.StartPeers(tb, count, secret, defaultSegments, tune), tb}
 }
 
 func (p *peers) kill() {
-	for _, n := range p.nodes {
+	for _, n := range p.Nodes {
 		n.Kill()
 	}
 }
 
 // init is `kv init`, with -from unless the file is nil.
 func (p *peers) init(file []byte) error {
-	run := p.Init
+	run := p.Init()
 	if file != nil {
 		run.From = func(yield func(*kvv1.BackupPart, error) bool) {
 			must(backup.NewReader(bytes.NewReader(file))).Parts()(yield)
@@ -81,14 +63,10 @@ func (p *peers) init(file []byte) error {
 }
 
 func (p *peers) dial(options ...client.Option) *client.Client {
-	c := must(client.Dial(p.Addresses, append(options, client.WithTimeout(time.Minute), client.WithDialOptions(testsched.DialOption(p.tb)))...))
-	p.tb.Cleanup(func() { c.Close() })
-	return c
+	return p.Dial(append(options, client.WithTimeout(time.Minute))...)
 }
 
-func (p *peers) admin() *client.Client {
-	return p.dial(client.WithTLS(must(node.SecretTLS(p.SecretFile))))
-}
+func (p *peers) admin() *client.Client { return p.Admin(client.WithTimeout(time.Minute)) }
 
 func saved(tb testing.TB, c *client.Client, full bool) []byte {
 	var file bytes.Buffer
@@ -112,19 +90,12 @@ func untuned(*node.Config) {}
 func TestLossOfAllMachines(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		ctx, dir := t.Context(), t.TempDir()
-		secret, credentials := filepath.Join(dir, "kv.secret"), filepath.Join(dir, "billing.pem")
-		must(0, os.WriteFile(secret, must(node.NewSecret("", false)), 0o600))
+		ctx, secret := t.Context(), testcluster.WriteSecret(t.TempDir())
 		old := startPeers(t, 3, secret, func(c *node.Config) { c.QuotaBytes, c.HistoryRevisions = 1<<20, 77 })
 		must(0, old.init(nil))
 		admin := old.admin()
-		must(0, admin.AddUser(ctx, "billing", client.Grants{Read: []string{"billing/"}, Write: []string{"billing/"}}))
-		login := func(p *peers, token string) (*client.Credentials, error) {
-			return client.Login(ctx, p.Addresses, token, client.WithDialOptions(testsched.DialOption(t)))
-		}
-		token := func() string { return must(admin.CreateToken(ctx, client.TokenRequest{User: "billing"})) }
-		must(0, must(login(old, token())).Write(credentials, time.Now()))
-		unused, user := token(), old.dial(client.WithCredentials(credentials))
+		billing := old.AddUser("billing", client.Grants{Read: []string{"billing/"}, Write: []string{"billing/"}})
+		unused, user := old.Token("billing"), old.dial(client.WithCredentials(billing.File))
 		lease := must(user.Grant(ctx, 30*time.Second)).ID
 		must(user.Put(ctx, "billing/lock", []byte("held"), client.WithLease(lease)))
 		must(user.Put(ctx, "billing/session", nil, client.WithTTL(time.Minute)))
@@ -148,7 +119,7 @@ func TestLossOfAllMachines(t *testing.T) {
 			}
 		}
 		must(0, restored.init(file))
-		admin, user = restored.admin(), restored.dial(client.WithCredentials(credentials))
+		admin, user = restored.admin(), restored.dial(client.WithCredentials(billing.File))
 		again := saved(t, admin, true)
 		if body(again) != body(file) || !bytes.Contains(again, []byte(`"quota_bytes":1048576,"history_changes":77,`)) {
 			t.Errorf("the new cluster has\n%.2000s\ninstead of\n%.2000s", again, file)
@@ -163,10 +134,12 @@ func TestLossOfAllMachines(t *testing.T) {
 		if _, err := user.WatchKey(ctx, "billing/lost", client.FromRevision(lost+1)); !errors.Is(err, client.ErrCompacted) {
 			t.Errorf("a watch that resumes: %v", err)
 		}
-		if _, err := restored.dial(client.WithCredentials(old.nodes[1].CredentialsFile())).Get(ctx, "other"); err == nil {
+		oldMember := restored.dial(client.WithCredentials(old.Nodes[1].CredentialsFile()))
+		if _, err := oldMember.Get(ctx, "other"); err == nil {
 			t.Error("the certificate of an old member is accepted")
 		}
-		if _, err := login(restored, unused); !errors.Is(err, client.ErrInvalidToken) {
+		network := client.WithDialOptions(testsched.DialOption(t))
+		if _, err := client.Login(ctx, restored.Addresses, unused, network); !errors.Is(err, client.ErrInvalidToken) {
 			t.Errorf("a token of the old cluster: %v", err)
 		}
 		time.Sleep(2 * time.Minute)

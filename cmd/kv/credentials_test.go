@@ -17,6 +17,7 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/internal/pki"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 )
 
@@ -96,21 +97,10 @@ func TestDistantCommandUpdatesItsCredentials(t *testing.T) {
 // startWithLogin starts a secured node in virtual time. The credentials last for a minute, and lack the address that
 // the node advertises.
 func startWithLogin(t *testing.T) (*node.Node, *pki.Credentials) {
-	n1, err := node.Open(node.Config{
-		Name: "n1", DataDir: t.TempDir(), Secure: true, Bootstrap: true, CertificateLifetime: time.Minute,
-		Advertise: "127.0.0.1:8080", Network: testsched.TCP(t).Network, SegmentBytes: testsched.SegmentBytes,
+	c := testcluster.Start(t, 1, func(cfg *node.Config) {
+		cfg.KVPort, cfg.Advertise, cfg.CertificateLifetime = 8080, "127.0.0.1:8080", time.Minute
 	})
-	must(t, err)
-	t.Cleanup(n1.Kill)
-	network := client.WithDialOptions(testsched.DialOption(t))
-	admin, err := client.Dial([]string{n1.KVAddress()}, client.WithCredentials(n1.CredentialsFile()), network)
-	must(t, err)
-	defer admin.Close()
-	must(t, admin.AddUser(t.Context(), "bob", client.Grants{Admin: true}))
-	token, err := admin.CreateToken(t.Context(), client.TokenRequest{User: "bob"})
-	must(t, err)
-	bob, err := client.Login(t.Context(), admin.Addresses(), token, network)
-	must(t, err)
+	bob := c.AddUser("bob", client.Grants{Admin: true})
 	bob.Addresses = []string{"localhost:8080"}
-	return n1, bob
+	return c.Nodes[0].Node, bob.Credentials
 }

@@ -32,6 +32,9 @@ const transcripts, truth = "kv/repl/shelltest/transcript", "kv/repl/shelltest/tr
 // worlds starts nodes for the tests of the client.
 const worlds = "kv/client/internal/worldtest"
 
+// clusters starts secured nodes for the tests of all layers, and gives them clients.
+const clusters = "kv/node/nodetest/testcluster"
+
 // restrictions say who may import what. A name that ends in "/..." stands for a package and all below it.
 var restrictions = []struct {
 	imported  string
@@ -51,14 +54,15 @@ var restrictions = []struct {
 	{"github.com/chzyer/readline", []string{"kv/repl/line"}, "the terminal is an argument"},
 	{"github.com/fatih/color", []string{"kv/repl/..."}, "only the shell draws"},
 	{"github.com/chromedp/...", []string{"kv/repl/shelltest/browse"}, "a browser is for tests"},
-	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, worlds, "kv/cmd/..."},
+	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, worlds, clusters, "kv/cmd/..."},
 		"the parts of a member do not know the whole"},
 	{"kv/node/consensus", []string{"kv/node", "kv/node/admin", "kv/node/members/...", "kv/node/server", "kv/node/diag"},
 		"other parts get what they need of Raft as an argument"},
 	{"kv/node/storage/nosync", []string{"kv/node/storage", "kv/node/nodetest/testsched"},
 		"only a test may turn syncs off"},
-	{"kv/node/nodetest/testsched", []string{transcripts, truth, worlds},
+	{"kv/node/nodetest/testsched", []string{transcripts, truth, worlds, clusters},
 		"the clusters of other programs, also those of kvtest, sync and run in real time"},
+	{clusters, nil, "it links testsched, so only test files may import it"},
 	{"kv/node/server", []string{"kv/node", "kv/node/admin", "kv/node/members/...", "kv/node/etcd"},
 		"the gate calls the parts, not the reverse"},
 	{"kv/node/playground/...",
@@ -211,6 +215,9 @@ func forbidden(importer, path string) string {
 	}
 	if may, listed := pure[importer]; listed && !within(path, may...) {
 		return "it must stay small"
+	}
+	if importer == clusters && path == "kv/client" {
+		return ""
 	}
 	from, to := layerOf(importer), layerOf(path)
 	if from != to && !slices.Contains(layers[from], to) && importer != worlds {

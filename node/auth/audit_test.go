@@ -63,7 +63,7 @@ func TestAudit(t *testing.T) {
 		part(t, "no secrets", func(t *testing.T) {
 			c.snapshot()
 			ca := must(tls.X509KeyPair(m.ca().Encode(), m.ca().Encode()))
-			secrets := []string{"PRIVATE KEY", secretOf(token), secretOf(c.members[1].cfg.Token)}
+			secrets := []string{"PRIVATE KEY", secretOf(token), secretOf(c.members[1].Config.Token)}
 			for _, key := range []any{alice.Key, m.credentials().Key, ca.PrivateKey} {
 				key := key.(*ecdsa.PrivateKey)
 				secrets = append(secrets, string(must(key.Bytes())), strings.Split(string(pki.EncodeKey(key)), "\n")[2])
@@ -76,7 +76,7 @@ func TestAudit(t *testing.T) {
 				admin := m.admin(t)
 				texts = append(texts, fmt.Sprint(admin.expect(new(kvv1.EventsRequest), nil), admin.expect(new(kvv1.SettingsRequest), nil)))
 				synctest.Wait() // the nodes are at rest, so no file vanishes during the walk
-				expect(t, filepath.WalkDir(m.cfg.DataDir, func(path string, _ fs.DirEntry, _ error) error {
+				expect(t, filepath.WalkDir(m.Config.DataDir, func(path string, _ fs.DirEntry, _ error) error {
 					data, _ := os.ReadFile(path) // fails for directories
 					hasKey := slices.Contains([]string{auth.KeyFile, auth.CAFile, auth.CredentialsFile}, filepath.Base(path))
 					// Windows has no modes.

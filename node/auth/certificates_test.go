@@ -1,9 +1,7 @@
 package auth_test
 
 import (
-	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
 	"os"
 	"path/filepath"
@@ -15,7 +13,7 @@ import (
 	"kv/client"
 	"kv/internal/pki"
 	"kv/node"
-	"kv/node/auth"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -96,8 +94,7 @@ func TestValidity(t *testing.T) {
 		})
 		part(t, "fixed lifetime", func(t *testing.T) {
 			token := c.do(&kvv1.CreateTokenRequest{User: "alice", ValidMs: hourMs}).(*kvv1.CreateTokenResponse).GetToken()
-			fixed := must(client.Login(testContext(t), []string{m.KVAddress()}, token, client.WithTimeout(timeout),
-				client.WithDialOptions(testsched.DialOption(t))))
+			fixed := testcluster.Login(t, []string{m.KVAddress()}, token).Credentials
 			if left := time.Until(fixed.Leaf().NotAfter); left > time.Hour {
 				t.Errorf("a certificate must end when its token says, but one for an hour lasts %v", left)
 			}
@@ -107,37 +104,17 @@ func TestValidity(t *testing.T) {
 	})
 }
 
-// companyCA returns a root and an intermediate CA.
-func companyCA() (*x509.Certificate, *auth.CA) {
-	template := func(name string) *x509.Certificate {
-		return &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
-	}
-	rootKey, key := pki.NewKey(), pki.NewKey()
-	root := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template("root"), template("root"), rootKey.Public(), rootKey))))
-	issuer := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template("issuer"), root, key.Public(), rootKey))))
-	return root, must(auth.ParseCA(append(pki.EncodeCertificates(issuer), pki.EncodeKey(key)...)))
-}
-
 func TestExternalCA(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		root, ca := companyCA()
-		issue := func(kind pki.Kind, name string) *pki.Credentials {
-			key := pki.NewKey()
-			leaf := must(ca.Issue(auth.Subject{Identity: pki.Identity{Kind: kind, Name: name}, Key: key.Public(), Lifetime: time.Hour}, time.Now()))
-			return &pki.Credentials{Chain: []*x509.Certificate{leaf, ca.Certificate}, Key: key, CAs: []*x509.Certificate{root}}
-		}
+		issue := testcluster.NewCA(time.Hour).Issue
 		install := func(files node.TLSFiles, name string) *x509.Certificate {
 			own := issue(pki.Member, name)
-			expect(t, os.WriteFile(files.CA, pki.EncodeCertificates(root), 0o600), nil)
-			expect(t, os.WriteFile(files.Cert, pki.EncodeCertificates(own.Chain...), 0o600), nil)
-			expect(t, os.WriteFile(files.Key, pki.EncodeKey(own.Key), 0o600), nil)
+			testcluster.WriteTLS(filepath.Dir(files.CA), own)
 			return own.Leaf()
 		}
 		c := newCluster(t, func(cfg *node.Config) {
-			dir := t.TempDir()
-			cfg.TLS = node.TLSFiles{CA: filepath.Join(dir, "ca"), Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
-			install(cfg.TLS, cfg.Name)
+			cfg.TLS = testcluster.WriteTLS(t.TempDir(), issue(pki.Member, cfg.Name))
 		})
 		n1, n2, n3, alice := c.members[0], c.members[1], c.members[2], issue(pki.User, "alice")
 		n2.as(t, alice).expect(put("app/k"), kverr.ErrUnauthenticated)
@@ -149,19 +126,19 @@ func TestExternalCA(t *testing.T) {
 		n2.raft(t, issue(pki.Member, "n9"), "n9@0").expect(new(kvv1.IdentifyRequest), kverr.ErrUntrusted)
 		n2.admin(t).expect(&kvv1.CreateTokenRequest{User: "alice"}, kverr.ErrExternalCA)
 
-		old, next := n2.served(t), install(n1.cfg.TLS, "n1")
-		install(n2.cfg.TLS, "another-name")
+		old, next := n2.served(t), install(n1.Config.TLS, "n1")
+		install(n2.Config.TLS, "another-name")
 		await(t, "the files to be read", func() bool { return n1.served(t).Equal(next) && len(c.log.lines("cannot renew")) > 0 })
 		if !n2.served(t).Equal(old) {
 			t.Error("n2 uses the certificate of another member")
 		}
-		expect(t, os.WriteFile(n1.cfg.TLS.CA, pki.EncodeCertificates(foreignCA().Certificate), 0o600), nil)
+		expect(t, os.WriteFile(n1.Config.TLS.CA, pki.EncodeCertificates(foreignCA().Certificate), 0o600), nil)
 		time.Sleep(2 * time.Second)
 		if len(c.log.lines("cannot renew", "as a server and as a client")) == 0 {
 			t.Error("n1 has accepted files in which the CA has not issued the certificate")
 		}
 		c.kill(n3)
-		n3.cfg.TLS = node.TLSFiles{} // the data directory has the paths
+		n3.Config.TLS = node.TLSFiles{} // the data directory has the paths
 		c.start(n3)
 		c.catchUp()
 		_, err := newClient(t, alice, n3.KVAddress()).Put(testContext(t), "app/k", nil)

@@ -21,6 +21,7 @@ import (
 	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -29,11 +30,7 @@ import (
 // loginFile adds a user for the keys below app/, logs in at some addresses, and returns the credentials file.
 func (c *cluster) loginFile(user string, addresses ...string) string {
 	c.do(&kvv1.AddUserRequest{Name: user, Grants: readWrite("app/")})
-	network := client.WithDialOptions(testsched.DialOption(c.t))
-	credentials := must(client.Login(testContext(c.t), addresses, c.token(user), network))
-	file := filepath.Join(c.t.TempDir(), user+".pem")
-	expect(c.t, credentials.Write(file, time.Now()), nil)
-	return file
+	return testcluster.Login(c.t, addresses, c.token(user)).File
 }
 
 // replaceUser removes a user, adds the user again, and returns a file with the new key.

@@ -19,10 +19,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"kv/client"
 	"kv/internal/pki"
 	"kv/node"
 	"kv/node/auth"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 
 	kvv1 "kv/proto/kv/v1"
@@ -96,10 +96,7 @@ type cluster struct {
 	skew    atomic.Int64 // of all members' clocks, in nanoseconds
 }
 
-type member struct {
-	*node.Node
-	cfg node.Config
-}
+type member struct{ *testcluster.Node }
 
 // newCluster starts n1, n2 and n3. tune may be nil.
 func newCluster(t *testing.T, tune func(*node.Config)) *cluster {
@@ -110,17 +107,16 @@ func newCluster(t *testing.T, tune func(*node.Config)) *cluster {
 }
 
 func (c *cluster) open(name, token string) *member {
-	m := &member{cfg: node.Config{
-		Name: name, DataDir: c.t.TempDir(), Secure: true, Bootstrap: token == "", Token: token,
-		StallTimeout: timeout, SegmentBytes: 1 << 20, Network: testsched.TCP(c.t).Network,
-		Logger: slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-		Now:    func() time.Time { return time.Now().Add(time.Duration(c.skew.Load())) },
-	}}
-	if c.tune != nil {
-		c.tune(&m.cfg)
-	}
-	c.start(m)
+	m := &member{testcluster.StartNode(c.t, name, token, func(cfg *node.Config) {
+		cfg.StallTimeout, cfg.SegmentBytes, cfg.Logger = timeout, 1<<20, c.logger()
+		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(c.skew.Load())) }
+	}, c.tune)}
+	c.members = append(c.members, m)
 	return m
+}
+
+func (c *cluster) logger() *slog.Logger {
+	return slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
 func listen(t *testing.T) net.Listener {
@@ -130,15 +126,8 @@ func listen(t *testing.T) net.Listener {
 }
 
 func (c *cluster) start(members ...*member) {
-	tcp := testsched.TCP(c.t)
 	for _, m := range members {
-		if m.Node == nil {
-			m.cfg.KVListener, m.cfg.RaftListener = listen(c.t), listen(c.t)
-		} else {
-			m.cfg.KVListener, m.cfg.RaftListener = must(tcp.Listen(m.KVAddress())), must(tcp.Listen(m.RaftAddress()))
-		}
-		m.Node = must(node.Open(m.cfg))
-		c.t.Cleanup(m.Kill)
+		m.Restart()
 		c.members = append(c.members, m)
 	}
 }
@@ -242,8 +231,7 @@ func (c *cluster) token(user string) string {
 func (c *cluster) user(name string, grants *kvv1.Grants) *pki.Credentials {
 	c.do(&kvv1.AddUserRequest{Name: name, Grants: grants})
 	defer c.catchUp()
-	return must(client.Login(testContext(c.t), []string{c.follower().KVAddress()}, c.token(name), client.WithTimeout(timeout),
-		client.WithDialOptions(testsched.DialOption(c.t))))
+	return testcluster.Login(c.t, []string{c.follower().KVAddress()}, c.token(name)).Credentials
 }
 
 func readWrite(prefix string) *kvv1.Grants {
@@ -259,7 +247,7 @@ func (m *member) incarnation() string { return pki.Fingerprint(m.credentials().K
 func (m *member) id() string { return m.Name() + "@" + m.incarnation() }
 
 func (m *member) ca() *auth.CA {
-	return must(auth.ParseCA(must(os.ReadFile(filepath.Join(m.cfg.DataDir, auth.CAFile)))))
+	return must(auth.ParseCA(must(os.ReadFile(filepath.Join(m.Config.DataDir, auth.CAFile)))))
 }
 
 // reissue returns the name and key of credentials with a certificate that is valid for an hour after a time.

@@ -2,17 +2,9 @@ package auth_test
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
-	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -21,49 +13,19 @@ import (
 
 	"kv/internal/pki"
 	"kv/node"
-	"kv/node/auth"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
-// company is an external CA.
-type company struct {
-	root *x509.Certificate
-	ca   *auth.CA
-}
-
-func newCompany() company {
-	root, ca := companyCA()
-	return company{root, ca}
-}
-
-// issue returns credentials with a common name and URIs.
-func (c company) issue(commonName string, uris ...string) *pki.Credentials {
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: commonName}, NotAfter: time.Now().Add(time.Hour)}
-	for _, uri := range uris {
-		template.URIs = append(template.URIs, must(url.Parse(uri)))
-	}
-	key, signer := pki.NewKey(), must(tls.X509KeyPair(c.ca.Encode(), c.ca.Encode())).PrivateKey
-	leaf := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, c.ca.Certificate, key.Public(), signer))))
-	return &pki.Credentials{Chain: []*x509.Certificate{leaf, c.ca.Certificate}, Key: key, CAs: []*x509.Certificate{c.root}}
-}
-
-func filesOf(t *testing.T, own *pki.Credentials) node.TLSFiles {
-	dir := t.TempDir()
-	files := node.TLSFiles{CA: filepath.Join(dir, "ca"), Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
-	expect(t, os.WriteFile(files.CA, pki.EncodeCertificates(own.CAs...), 0o600), nil)
-	expect(t, os.WriteFile(files.Cert, pki.EncodeCertificates(own.Chain...), 0o600), nil)
-	expect(t, os.WriteFile(files.Key, pki.EncodeKey(own.Key), 0o600), nil)
-	return files
-}
-
 func TestSharedCertificate(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		ca := newCompany()
-		shared := ca.issue("kv", "kv:member/n4", "kv:member/n1", "kv://example.com/member/n2", "kv:member/n3", "kv:user/n5")
-		files := filesOf(t, shared)
+		ca := testcluster.NewCA(time.Hour)
+		shared := ca.IssueNames("kv",
+			"kv:member/n4", "kv:member/n1", "kv://example.com/member/n2", "kv:member/n3", "kv:user/n5")
+		files := testcluster.WriteTLS(t.TempDir(), shared)
 		c := newCluster(t, func(cfg *node.Config) { cfg.TLS = files })
 		c.follower().as(t, shared).expect(&kvv1.AddUserRequest{Name: "alice"}, nil) // forwarded, and n4 is no member
 		if len(c.log.lines("add user", "caller=member/n4,n1,n2,n3 ")) != 1 {
@@ -81,37 +43,26 @@ func TestSharedCertificate(t *testing.T) {
 		n1.as(t, shared).expect(put("k"), nil)
 		n1.raft(t, shared, n2.id()).expect(identify, nil)
 		n1.raft(t, shared, n4.id()).expect(identify, kverr.ErrUntrusted)
-		n1.raft(t, ca.issue("", "kv:member/n4", "kv:member/n2"), n3.id()).expect(identify, kverr.ErrUnauthenticated)
-		gone := ca.issue("n2", "kv:member/n4", "kv:member/n9")
+		withoutN3 := ca.IssueNames("", "kv:member/n4", "kv:member/n2")
+		n1.raft(t, withoutN3, n3.id()).expect(identify, kverr.ErrUnauthenticated)
+		gone := ca.IssueNames("n2", "kv:member/n4", "kv:member/n9")
 		n1.as(t, gone).expect(put("k"), kverr.ErrUnauthenticated)
 		n1.raft(t, gone, n4.id()).expect(identify, kverr.ErrUntrusted)
-		n1.as(t, ca.issue("", "kv:user/alice", "kv:member/n2")).expect(put("k"), kverr.ErrPermissionDenied)
+		n1.as(t, ca.IssueNames("", "kv:user/alice", "kv:member/n2")).expect(put("k"), kverr.ErrPermissionDenied)
 	})
 }
 
 func TestSharedCertificateWithPeers(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		c, secretFile := &cluster{t: t}, filepath.Join(t.TempDir(), "kv.secret")
-		expect(t, os.WriteFile(secretFile, must(node.NewSecret("", true)), 0o600), nil)
-		files := filesOf(t, newCompany().issue("kv", "kv:member/n1", "kv:member/n2", "kv:member/n3"))
-		start := func(number int) {
-			m := &member{Node: must(node.Open(node.Config{
-				Name: fmt.Sprint("n", number), DataDir: t.TempDir(), KVPort: 8080 + number, RaftPort: 9090 + number,
-				Peers: []string{"localhost:8081", "localhost:8082", "localhost:8083"}, SecretFile: secretFile, TLS: files,
-				SegmentBytes: 1 << 20, Network: testsched.TCP(t).Network, Logger: slog.New(slog.NewTextHandler(&c.log, nil)),
-			}))}
-			t.Cleanup(m.Kill)
-			c.members = append(c.members, m)
-		}
-		for number := 1; number <= 3; number++ {
-			start(number)
-		}
-		must(c.init(secretFile))
-		c.join()
+		c, secretFile := &cluster{t: t}, testcluster.WriteSecretWithoutCA(t.TempDir())
+		shared := testcluster.NewCA(time.Hour).IssueNames("kv", "kv:member/n1", "kv:member/n2", "kv:member/n3")
+		files := testcluster.WriteTLS(t.TempDir(), shared)
+		c.tune = func(cfg *node.Config) { cfg.TLS = files }
+		c.found(secretFile)
 		c.do(put("k"))
 		c.kill(c.members[2])
-		start(3) // with an empty disk
+		c.members = append(c.members, c.peer(3, secretFile, t.TempDir())) // with an empty disk
 		c.join()
 		c.members[2].admin(t).expect(get("k"), nil)
 	})
@@ -132,11 +83,12 @@ func (m *member) putThroughEtcd(t *testing.T, own *pki.Credentials) (ok bool, st
 func TestCommonNameUsers(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		ca := newCompany()
+		ca := testcluster.NewCA(time.Hour)
 		c := newCluster(t, func(cfg *node.Config) {
-			cfg.TLS, cfg.CommonNameUsers = filesOf(t, ca.issue("alice", "kv:member/"+cfg.Name)), cfg.Name != "n1"
+			cfg.TLS = testcluster.WriteTLS(t.TempDir(), ca.IssueNames("alice", "kv:member/"+cfg.Name))
+			cfg.CommonNameUsers = cfg.Name != "n1"
 		})
-		n1, n2, alice := c.members[0], c.members[1], ca.issue("alice", "spiffe://example.com/alice")
+		n1, n2, alice := c.members[0], c.members[1], ca.IssueNames("alice", "spiffe://example.com/alice")
 		if c.leader() != n1 {
 			t.Fatal("n1 does not lead")
 		}
@@ -161,21 +113,23 @@ func TestCommonNameUsers(t *testing.T) {
 		})
 		part(t, "a URI of kv comes first", func(t *testing.T) {
 			n2.admin(t).expect(put("other"), nil)
-			n2.as(t, ca.issue("alice", "kv:user/bob")).expect(put("app/k"), kverr.ErrPermissionDenied)
+			n2.as(t, ca.IssueNames("alice", "kv:user/bob")).expect(put("app/k"), kverr.ErrPermissionDenied)
 			for _, uri := range []string{"kv:member/n9", "kv:user/carol", "kv:members/n1"} {
-				n2.as(t, ca.issue("alice", uri)).expect(put("app/k"), kverr.ErrUnauthenticated)
+				n2.as(t, ca.IssueNames("alice", uri)).expect(put("app/k"), kverr.ErrUnauthenticated)
 			}
 		})
 		part(t, "names of no user", func(t *testing.T) {
 			for _, name := range []string{"", "n3", "member/n3", "Alice", "alice,n3"} {
-				n2.as(t, ca.issue(name)).expect(put("app/k"), kverr.ErrUnauthenticated)
+				n2.as(t, ca.IssueNames(name)).expect(put("app/k"), kverr.ErrUnauthenticated)
 			}
-			n2.as(t, newCompany().issue("alice")).expect(put("app/k"), kverr.ErrUnauthenticated)
+			foreign := testcluster.NewCA(time.Hour).IssueNames("alice")
+			n2.as(t, foreign).expect(put("app/k"), kverr.ErrUnauthenticated)
 		})
 		part(t, "never a member", func(t *testing.T) {
 			c.do(&kvv1.AddUserRequest{Name: "n3"})
-			n2.as(t, ca.issue("n3")).expect(put("app/k"), kverr.ErrPermissionDenied)
-			if _, _, err := n2.raft(t, ca.issue("n3"), c.members[2].id()).open(new(kvv1.IdentifyRequest)); err == nil {
+			namesake := ca.IssueNames("n3")
+			n2.as(t, namesake).expect(put("app/k"), kverr.ErrPermissionDenied)
+			if _, _, err := n2.raft(t, namesake, c.members[2].id()).open(new(kvv1.IdentifyRequest)); err == nil {
 				t.Error("the Raft port accepts a common name")
 			}
 		})

@@ -21,7 +21,7 @@ func TestRemovedMemberStopsNobody(t *testing.T) {
 		c := newCluster(t, nil)
 		clusterID, _ := c.leader().Cluster()
 		n1, n4 := c.members[0], c.join("n4")
-		admission := must(os.ReadFile(filepath.Join(n4.cfg.DataDir, "admission.json")))
+		admission := must(os.ReadFile(filepath.Join(n4.Config.DataDir, "admission.json")))
 		c.remove(n4)
 		stranger := forge(n4.ca(), n4.credentials())
 		attackers := map[string]*pki.Credentials{

@@ -127,7 +127,7 @@ func TestRaftPort(t *testing.T) {
 		}
 
 		part(t, "token of the removed member", func(t *testing.T) {
-			n1.as(t, nil).expect(enroll(n4.cfg.Token, "n4", n4.credentials().Key), kverr.ErrInvalidToken)
+			n1.as(t, nil).expect(enroll(n4.Config.Token, "n4", n4.credentials().Key), kverr.ErrInvalidToken)
 		})
 		// The warning about another cluster tells the operator to give up the data directory.
 		part(t, "false warning", func(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
@@ -84,8 +84,7 @@ func aloneWithAlice(t *testing.T, tune func(*node.Config)) (admin, alice conn) {
 	c := &cluster{t: t, tune: tune}
 	n1 := c.open("n1", "")
 	c.do(&kvv1.AddUserRequest{Name: "alice", Grants: readWrite("app/")})
-	network := client.WithDialOptions(testsched.DialOption(t))
-	return n1.admin(t), n1.as(t, must(client.Login(t.Context(), []string{n1.KVAddress()}, c.token("alice"), network)))
+	return n1.admin(t), n1.as(t, testcluster.Login(t, []string{n1.KVAddress()}, c.token("alice")).Credentials)
 }
 
 // Requests with large ranges wait for each other. alice loses her grants while her deletion waits behind such requests.

@@ -21,12 +21,14 @@ import (
 
 	"kv/node"
 	"kv/node/auth"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
+// newSecret returns the file of a new secret that keeps the CA of another such file, or of a data directory.
 func newSecret(t *testing.T, from string) string {
 	file := filepath.Join(t.TempDir(), "kv.secret")
 	expect(t, os.WriteFile(file, must(node.NewSecret(from, false)), 0o600), nil)
@@ -35,14 +37,24 @@ func newSecret(t *testing.T, from string) string {
 
 // peer starts a node with a secret, whose peers are n1 to n3.
 func (c *cluster) peer(number int, secretFile, dir string) *member {
-	m := &member{cfg: node.Config{
+	cfg := node.Config{
 		Name: fmt.Sprint("n", number), DataDir: dir, KVPort: 8080 + number, RaftPort: 9090 + number,
 		Peers: []string{"localhost:8081", "localhost:8082", "localhost:8083"}, SecretFile: secretFile,
-		SegmentBytes: 1 << 20, Network: testsched.TCP(c.t).Network, Logger: slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-	}}
-	m.Node = must(node.Open(m.cfg))
-	c.t.Cleanup(m.Kill)
-	return m
+		SegmentBytes: 1 << 20, Logger: c.logger(),
+	}
+	if c.tune != nil {
+		c.tune(&cfg)
+	}
+	return &member{testcluster.Open(c.t, cfg)}
+}
+
+// found starts the peers n1 to n3, runs `kv init`, and returns when all three vote.
+func (c *cluster) found(secretFile string) {
+	for number := 1; number <= 3; number++ {
+		c.members = append(c.members, c.peer(number, secretFile, c.t.TempDir()))
+	}
+	must(c.init(secretFile))
+	c.join()
 }
 
 func (c *cluster) init(secretFile string) (*node.Initialized, error) {
@@ -63,12 +75,12 @@ func (m *member) proving(t *testing.T, secretFile string) conn {
 func TestOnlyTheSecretAdmits(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		c, old := &cluster{t: t}, newSecret(t, "")
+		c, old := &cluster{t: t}, testcluster.WriteSecret(t.TempDir())
 		for number := 1; number <= 4; number++ {
 			c.members = append(c.members, c.peer(number, old, t.TempDir()))
 		}
 		removed, admit := c.members[3], &kvv1.AdmitRequest{Member: row("n3", "0")}
-		fromData := newSecret(t, removed.cfg.DataDir) // it has the CA
+		fromData := newSecret(t, removed.Config.DataDir) // it has the CA
 		_, err := c.init(fromData)
 		expect(t, err, kverr.ErrUntrusted)
 		c.members[0].proving(t, fromData).expect(new(kvv1.FoundRequest), kverr.ErrUnauthenticated)
@@ -80,13 +92,14 @@ func TestOnlyTheSecretAdmits(t *testing.T) {
 		current := newSecret(t, old)
 		for i, m := range c.members {
 			m.Kill()
-			c.members[i] = c.peer(i+1, current, m.cfg.DataDir)
+			c.members[i] = c.peer(i+1, current, m.Config.DataDir)
 			await(t, "the restart", func() bool { return c.members[i].Ready(testContext(t)) == nil })
 		}
 		lost := c.members[2]
 		c.kill(lost)
 		c.members[0].as(t, admin).expect(put("k"), nil)
-		for name, wrong := range map[string]string{"wrong": newSecret(t, ""), "replaced": old, "from a removed member": fromData} {
+		other := testcluster.WriteSecret(t.TempDir())
+		for name, wrong := range map[string]string{"wrong": other, "replaced": old, "from a removed member": fromData} {
 			part(t, name, func(t *testing.T) {
 				c.unchanged(t, func() {
 					_, err := c.init(wrong)
@@ -115,7 +128,7 @@ func TestOnlyTheSecretAdmits(t *testing.T) {
 			}
 			for _, m := range append(c.members, removed) {
 				synctest.Wait() // the nodes are at rest, so no folder vanishes during the walk
-				expect(t, filepath.WalkDir(m.cfg.DataDir, func(path string, _ fs.DirEntry, err error) error {
+				expect(t, filepath.WalkDir(m.Config.DataDir, func(path string, _ fs.DirEntry, err error) error {
 					if data, _ := os.ReadFile(path); bytes.Contains(data, join) {
 						t.Errorf("%s has the join secret", path)
 					}
@@ -150,7 +163,7 @@ func TestHandshakeWhileMemberStarts(t *testing.T) {
 		c.kill(m)
 		cfg, address, called := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}, m.RaftAddress(), false
 		transport.AddressHello(cfg, "other", "n1@0")
-		m.cfg.Logger = slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{
+		m.Config.Logger = slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{
 			Level: slog.LevelDebug,
 			ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 				if a.Key == slog.MessageKey && strings.Contains(a.Value.String(), "initial configuration") { // the snapshot is loaded
@@ -171,16 +184,11 @@ func TestHandshakeWhileMemberStarts(t *testing.T) {
 func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		c, file := &cluster{t: t}, newSecret(t, "")
-		for number := 1; number <= 3; number++ {
-			c.members = append(c.members, c.peer(number, file, t.TempDir()))
-		}
-		must(c.init(file))
-		c.join()
-		cfg := c.members[2].cfg
+		c, file := &cluster{t: t}, testcluster.WriteSecret(t.TempDir())
+		c.found(file)
+		cfg := c.members[2].Config
 		cfg.DataDir, cfg.KVPort, cfg.RaftPort = t.TempDir(), 8084, 9094
-		namesake := must(node.Open(cfg))
-		defer namesake.Kill()
+		namesake := testcluster.Open(t, cfg)
 		says := func(text string) bool { return strings.Contains(fmt.Sprint(namesake.Ready(t.Context())), text) }
 		await(t, "the refusal", func() bool { return says(`another member is named "n3", and runs`) })
 		c.kill(c.members[2])
@@ -194,12 +202,8 @@ func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
 func TestSecretDoesNotOpenTheRaftPort(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		c, file := &cluster{t: t}, newSecret(t, "")
-		for number := 1; number <= 3; number++ {
-			c.members = append(c.members, c.peer(number, file, t.TempDir()))
-		}
-		must(c.init(file))
-		c.join()
+		c, file := &cluster{t: t}, testcluster.WriteSecret(t.TempDir())
+		c.found(file)
 		n1 := c.members[0]
 		own := *n1.credentials().TLS()
 		proof := must(auth.ReadSecret(file)).ClientTLS().Certificates[0]

@@ -53,8 +53,8 @@ func TestTokens(t *testing.T) {
 			conn.expect(first, nil) // the response may have been lost
 			c.unchanged(t, func() {
 				conn.expect(login(token), kverr.ErrInvalidToken)
-				conn.expect(enroll(n2.cfg.Token, "n9", pki.NewKey()), kverr.ErrInvalidToken)
-				conn.expect(enroll(n2.cfg.Token, "n9", n2.credentials().Key), kverr.ErrInvalidToken)
+				conn.expect(enroll(n2.Config.Token, "n9", pki.NewKey()), kverr.ErrInvalidToken)
+				conn.expect(enroll(n2.Config.Token, "n9", n2.credentials().Key), kverr.ErrInvalidToken)
 			})
 		})
 		part(t, "a lifetime without a user", func(t *testing.T) {

@@ -19,35 +19,25 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 )
 
 // secured is a secured cluster of one.
 type secured struct {
 	*node.Node
-	t     *testing.T
-	admin *client.Client
+	cluster *testcluster.Cluster
+	admin   *client.Client
 }
 
-func newSecured(t *testing.T) secured {
-	listen := func() net.Listener { return must(testsched.TCP(t).Listen("127.0.0.1:0")) }
-	n := must(node.Open(node.Config{
-		Bootstrap: true, Secure: true, DataDir: t.TempDir(), KVListener: listen(), RaftListener: listen(),
-		Network: testsched.TCP(t).Network,
-	}))
-	t.Cleanup(func() { n.Kill() })
-	network := client.WithDialOptions(testsched.DialOption(t))
-	admin := must(client.Dial([]string{n.KVAddress()}, client.WithCredentials(n.CredentialsFile()), network))
-	t.Cleanup(func() { admin.Close() })
-	return secured{n, t, admin}
+func newSecured(t *testing.T, tune ...func(*node.Config)) secured {
+	c := testcluster.Start(t, 1, tune...)
+	return secured{c.Nodes[0].Node, c, c.Admin()}
 }
 
 // addUser returns the TLS configuration of a new user.
 func (s secured) addUser(name string, grants client.Grants) *tls.Config {
-	ctx, network := s.t.Context(), client.WithDialOptions(testsched.DialOption(s.t))
-	must(0, s.admin.AddUser(ctx, name, grants))
-	token := must(s.admin.CreateToken(ctx, client.TokenRequest{User: name}))
-	credentials := must(client.Login(ctx, s.admin.Addresses(), token, network))
+	credentials := s.cluster.AddUser(name, grants)
 	roots := x509.NewCertPool()
 	roots.AddCert(credentials.CAs[0])
 	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{*credentials.TLS()}}

@@ -2,9 +2,7 @@ package etcd_test
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +14,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"kv/client"
 	"kv/node"
 	"kv/node/etcd/internal/lockpb"
 	"kv/node/nodetest/testsched"
@@ -27,21 +24,12 @@ import (
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	listen := func() net.Listener { return must(net.Listen("tcp", "127.0.0.1:0")) }
 	log := must(os.Create(filepath.Join(t.TempDir(), "log")))
 	defer log.Close()
-	n := must(node.Open(node.Config{
-		Bootstrap: true, Secure: true, DataDir: t.TempDir(), KVListener: listen(), RaftListener: listen(),
-		Logger: slog.New(slog.NewTextHandler(log, nil)),
-	}))
-	defer n.Kill()
-	admin := must(client.Dial([]string{n.KVAddress()}, client.WithCredentials(n.CredentialsFile())))
-	defer admin.Close()
-	must(0, admin.AddUser(ctx, "app", client.Grants{Read: []string{"app/"}, Write: []string{"app/"}}))
-	credentials := must(client.Login(ctx, admin.Addresses(), must(admin.CreateToken(ctx, client.TokenRequest{User: "app"}))))
-	roots := x509.NewCertPool()
-	roots.AddCert(credentials.CAs[0])
-	anonymous, user := &tls.Config{RootCAs: roots}, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{*credentials.TLS()}}
+	cluster := newSecured(t, func(cfg *node.Config) { cfg.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+	n, admin, user := cluster.Node, cluster.admin, cluster.addUser("app", grantsOf("app/"))
+	defer n.Kill() // before its log is closed
+	anonymous := &tls.Config{RootCAs: user.RootCAs}
 
 	web{t: t, base: "https://" + n.KVAddress(), security: anonymous}.expect("GET /health", "", 401, "certificate")
 	if text := string(must(os.ReadFile(log.Name()))); !strings.Contains(text, `method="GET /health"`) {

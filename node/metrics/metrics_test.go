@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
@@ -230,7 +231,9 @@ func TestHungDisk(t *testing.T) {
 func names(t *testing.T) map[string]bool {
 	t.Helper()
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 50)) // without a limit, there is no metric of it
-	n := open(t, node.Config{Bootstrap: true, Secure: true})
+	n := testcluster.StartNode(t, "n1", "", func(cfg *node.Config) {
+		cfg.HeartbeatTimeout, cfg.StallTimeout = 100*time.Millisecond, time.Minute
+	}).Node
 	awaitReady(t, n)
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collector{func() (*node.Node, error) { return n, nil }})

@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl"
@@ -36,30 +34,9 @@ func orPanic[T any](v T, err error) T {
 
 // securedNode starts a secured cluster of one node. login adds a user, and returns a shell of that user.
 func securedNode(t *testing.T, tune ...func(*node.Config)) (login func(string, client.Grants) *script.Session) {
-	ctx, dir := t.Context(), t.TempDir()
-	listen := func() net.Listener { return orPanic(net.Listen("tcp", "127.0.0.1:0")) }
-	cfg := node.Config{
-		Name: "n1", Bootstrap: true, Secure: true, DataDir: t.TempDir(),
-		KVListener: listen(), RaftListener: listen(), SegmentBytes: testsched.SegmentBytes,
-	}
-	for _, f := range tune {
-		f(&cfg)
-	}
-	n := orPanic(node.Open(cfg))
-	t.Cleanup(n.Kill)
-	addresses := []string{n.KVAddress()}
-	dial := func(credentials string) *client.Client {
-		c := orPanic(client.Dial(addresses, client.WithCredentials(credentials), patient))
-		t.Cleanup(func() { c.Close() })
-		return c
-	}
-	admin := dial(n.CredentialsFile())
+	c := testcluster.Start(t, 1, tune...)
 	return func(name string, grants client.Grants) *script.Session {
-		orPanic(0, admin.AddUser(ctx, name, grants))
-		token := orPanic(admin.CreateToken(ctx, client.TokenRequest{User: name}))
-		file := filepath.Join(dir, name+".pem")
-		orPanic(0, orPanic(client.Login(ctx, addresses, token)).Write(file, time.Now()))
-		s := repl.New(repl.Config{Client: dial(file), Out: io.Discard, Err: t.Output()})
+		s := repl.New(repl.Config{Client: c.AddUser(name, grants).Dial(patient), Out: io.Discard, Err: t.Output()})
 		t.Cleanup(s.Close)
 		return s
 	}

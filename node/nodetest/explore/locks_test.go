@@ -14,6 +14,7 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/internal/dial"
+	"kv/node/nodetest/testcluster"
 )
 
 // Lockers are programs that use package client. Each takes one lock a few times, writes under Held, and unlocks. Their
@@ -74,7 +75,7 @@ func (r *run) newClient(name string) *client.Client {
 	if n == nil {
 		return nil
 	}
-	config, err := clientTLS(n.CredentialsFile())
+	config, err := testcluster.ClientTLS(n.CredentialsFile())
 	if err != nil {
 		return nil
 	}

@@ -16,8 +16,8 @@ import (
 
 	"kv/internal/pki"
 	"kv/node"
-	"kv/node/auth"
 	"kv/node/diag"
+	"kv/node/nodetest/testcluster"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"
@@ -99,20 +99,9 @@ func (r *run) newMachine(name string) {
 // issue writes the files of a member with a certificate of the external CA. r.mu is held.
 func (r *run) issue(name, dir string) node.TLSFiles {
 	if r.ca == nil {
-		r.ca = must(auth.NewCA("company", time.Now()))
+		r.ca = testcluster.NewCA(30 * 24 * time.Hour) // a recovery on a hung disk takes an hour for each sync
 	}
-	key := pki.NewKey()
-	const lifetime = 30 * 24 * time.Hour // a recovery on a hung disk takes an hour for each sync
-	subject := auth.Subject{Kind: pki.Member, Name: name, Key: key.Public(), Lifetime: lifetime}
-	write := func(file string, data []byte) string {
-		path := filepath.Join(dir, file)
-		return must(path, os.WriteFile(path, data, 0o600))
-	}
-	return node.TLSFiles{
-		CA:   write("ca.crt", pki.EncodeCertificates(r.ca.Certificate)),
-		Cert: write("node.crt", pki.EncodeCertificates(must(r.ca.Issue(subject, time.Now())))),
-		Key:  write("node.key", pki.EncodeKey(key)),
-	}
+	return testcluster.WriteTLS(dir, r.ca.Issue(pki.Member, name))
 }
 
 // must is for what fails only if the explorer itself is broken.

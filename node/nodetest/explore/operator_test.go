@@ -3,7 +3,6 @@ package explore
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -15,8 +14,8 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"kv/internal/dial"
-	"kv/internal/pki"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -56,25 +55,13 @@ func (r *run) connect(name string) (conn *grpc.ClientConn, err error) {
 }
 
 func (r *run) dial(ip netip.Addr, credentials string) (*grpc.ClientConn, error) {
-	config, err := clientTLS(credentials)
+	config, err := testcluster.ClientTLS(credentials)
 	if err != nil {
 		return nil, err
 	}
 	d := &dial.Dialer{TCP: &dial.TCP{Network: r.network.Host(operatorIP)}, TLS: config}
 	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, MaxDelay: time.Second / 4}, MinConnectTimeout: patience}
 	return grpc.NewClient(dial.Target(netip.AddrPortFrom(ip, node.DefaultKVPort).String()), append(d.Options(), grpc.WithConnectParams(soon))...)
-}
-
-// clientTLS returns the configuration of a client with a credentials file, and nil for the file "".
-func clientTLS(credentials string) (*tls.Config, error) {
-	if credentials == "" {
-		return nil, nil
-	}
-	c, err := pki.ReadCredentials(credentials)
-	if err != nil {
-		return nil, err
-	}
-	return &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}, nil
 }
 
 // invoke makes a unary call to a node.

@@ -3,13 +3,12 @@ package explore
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/playground/memnet"
 )
 
@@ -23,9 +22,10 @@ func (r *run) startPeers() {
 	for i := 1; i <= r.voters; i++ {
 		r.peers = append(r.peers, nth(i)+".test")
 	}
-	if r.secured() {
-		file := filepath.Join(r.dir, "kv.secret")
-		r.secret = must(file, os.WriteFile(file, must(node.NewSecret("", r.security == "external")), 0o600))
+	if r.security == "external" {
+		r.secret = testcluster.WriteSecretWithoutCA(r.dir)
+	} else if r.secured() {
+		r.secret = testcluster.WriteSecret(r.dir)
 	}
 	for i := 1; i <= r.voters; i++ {
 		r.newMachine(nth(i))

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/auth"
+	"kv/node/nodetest/testcluster"
 	"kv/node/playground/memnet"
 )
 
@@ -42,8 +42,8 @@ type run struct {
 	mu       sync.Mutex // guards what follows, the machines and their processes
 	random   *rand.Rand
 	machines map[string]*machine
-	replaced []string // names that a lost machine has had
-	ca       *auth.CA // the external one
+	replaced []string        // names that a lost machine has had
+	ca       *testcluster.CA // the external one
 	lastIP   netip.Addr
 	dns      dns
 	loss     loss

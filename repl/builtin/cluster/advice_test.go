@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"kv/client"
 	"kv/internal/words"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	"kv/repl/command"
@@ -43,8 +43,7 @@ func openAndSecured(t *testing.T, test func(*site)) {
 			testsched.Virtual(t, func(t *testing.T) {
 				s := &site{T: t, dirs: make(map[int]string), nodes: make(map[int]*node.Node)}
 				if secure {
-					s.secret = filepath.Join(t.TempDir(), "secret")
-					check(0, os.WriteFile(s.secret, check(node.NewSecret("", false)), 0o600))
+					s.secret = testcluster.WriteSecret(t.TempDir())
 				}
 				test(s)
 			})
@@ -65,10 +64,8 @@ func (s *site) open(i int, cfg node.Config) *node.Node {
 	}
 	cfg.Name = cmp.Or(s.names[i], fmt.Sprint("n", i))
 	cfg.DataDir, cfg.KVPort, cfg.RaftPort = s.dirs[i], 8080+i, 9090+i
-	cfg.SegmentBytes, cfg.Network = 1<<20, testsched.TCP(s.T).Network
-	cfg.DiskHook = s.disk
-	s.nodes[i] = check(node.Open(cfg))
-	s.Cleanup(s.nodes[i].Kill)
+	cfg.SegmentBytes, cfg.DiskHook = 1<<20, s.disk
+	s.nodes[i] = testcluster.Open(s.T, cfg).Node
 	return s.nodes[i]
 }
 

@@ -244,7 +244,7 @@ func TestHealthNamesClosedPort(t *testing.T) {
 			}
 		})
 		for port, address := range map[string]string{
-			"Raft": c.nodes[2].RaftAddress(), "client": c.nodes[2].KVAddress(),
+			"Raft": c.Nodes[2].RaftAddress(), "client": c.Nodes[2].KVAddress(),
 		} {
 			closed.Store(address)
 			out := outputOf(t, c.admin, "health")

@@ -16,6 +16,7 @@ import (
 	"kv/client"
 	"kv/internal/pki"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
@@ -36,8 +37,8 @@ func check[T any](v T, err error) T {
 
 // secured is a secured cluster whose first member leads.
 type secured struct {
+	*testcluster.Cluster
 	t      *testing.T
-	nodes  []*node.Node
 	clocks [3]atomic.Int64 // how far each is ahead
 	admin  *script.Session
 }
@@ -45,56 +46,29 @@ type secured struct {
 // startSecured starts up to three members. tune may be nil.
 func startSecured(t *testing.T, members int, tune func(*node.Config)) *secured {
 	c := &secured{t: t}
-	for i := range members {
-		cfg := node.Config{
-			Name: fmt.Sprint("n", i+1), DataDir: t.TempDir(), Secure: true, Bootstrap: i == 0, SegmentBytes: 1 << 20,
-			KVListener: listen(t), RaftListener: listen(t), Network: testsched.TCP(t).Network,
-			Now: func() time.Time { return time.Now().Add(time.Duration(c.clocks[i].Load())) },
-		}
-		if i > 0 {
-			cfg.Token = check(c.admin.Env.Client.CreateToken(t.Context(), client.TokenRequest{}))
-		}
-		if tune != nil {
-			tune(&cfg)
-		}
-		n := check(node.Open(cfg))
-		t.Cleanup(n.Kill)
-		c.nodes = append(c.nodes, n)
-		if i == 0 {
-			c.admin = c.session(n.CredentialsFile())
-		} else {
-			check(0, errors.Join(n.Join(t.Context(), []string{c.nodes[0].KVAddress()}), n.AwaitVoter(t.Context())))
-		}
-	}
+	clocks := map[string]*atomic.Int64{"n1": &c.clocks[0], "n2": &c.clocks[1], "n3": &c.clocks[2]}
+	c.Cluster = testcluster.Start(t, members, func(cfg *node.Config) {
+		ahead := clocks[cfg.Name]
+		cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	}, tune)
+	c.Addresses = c.Addresses[:1] // each client begins at the leader
+	c.admin = c.session(c.Nodes[0].CredentialsFile())
 	return c
 }
 
 func (c *secured) session(credentials string) *script.Session {
-	dialed := check(client.Dial([]string{c.nodes[0].KVAddress()}, client.WithCredentials(credentials), client.WithDialOptions(testsched.DialOption(c.t))))
-	c.t.Cleanup(func() { dialed.Close() })
+	dialed := c.Dial(client.WithCredentials(credentials))
 	s := script.New(&command.Env{Client: dialed, Host: &command.Host{}}, append(table(), command.Table{{Title: "Users", Commands: users.Commands}}...),
 		&print.Printer{Out: io.Discard, Format: print.Table}, &print.Printer{Out: io.Discard, Format: print.Table})
 	c.t.Cleanup(s.Close)
 	return s
 }
 
-// login adds a user, and returns the credentials file.
-func (c *secured) login(name string, grants client.Grants) (string, error) {
-	ctx, admin, file := c.t.Context(), c.admin.Env.Client, filepath.Join(c.t.TempDir(), "user.pem")
-	check(0, admin.AddUser(ctx, name, grants))
-	token := check(admin.CreateToken(ctx, client.TokenRequest{User: name}))
-	credentials, err := client.Login(ctx, admin.Addresses(), token, client.WithDialOptions(testsched.DialOption(c.t)))
-	if err != nil {
-		return "", err
-	}
-	return file, credentials.Write(file, time.Now())
-}
-
 // dueLogin returns the file of an admin whose certificate has 59 days left.
 func (c *secured) dueLogin() string {
 	c.clocks[0].Store(int64(-31 * day))
 	defer c.clocks[0].Store(0)
-	return check(c.login("alice", client.Grants{Admin: true}))
+	return c.AddUser("alice", client.Grants{Admin: true}).File
 }
 
 func output(t *testing.T, s *script.Session, line string) string {
@@ -141,7 +115,7 @@ func TestHealthWhenLargePacketsAreLost(t *testing.T) {
 				cfg.WrapListener = func(l net.Listener) net.Listener { return narrowListener{l, &narrow} }
 			}
 		})
-		reader := c.session(check(c.login("reader", client.Grants{})))
+		reader := c.session(c.AddUser("reader", client.Grants{}).File)
 		expectHealth(t, reader, 0, "not tested", "1 more failure tolerated")
 		narrow.Store(true)
 		if _, err := c.admin.Env.Client.Put(t.Context(), "k", make([]byte, 100_000)); err == nil {
@@ -188,7 +162,10 @@ func TestRenewalWithAWrongClock(t *testing.T) {
 		if !bytes.Equal(check(pki.ReadCredentials(file)).Encode(), before) { // only a comment may be new
 			t.Error("the credentials were replaced")
 		}
-		if _, err := c.login("bob", client.Grants{}); !strings.Contains(fmt.Sprint(err), "not valid before") {
+		check(0, c.Admin().AddUser(t.Context(), "bob", client.Grants{}))
+		network := client.WithDialOptions(testsched.DialOption(t))
+		_, err := client.Login(t.Context(), c.Addresses, c.Token("bob"), network)
+		if !strings.Contains(fmt.Sprint(err), "not valid before") {
 			t.Errorf("a login: %v", err)
 		}
 
@@ -196,7 +173,7 @@ func TestRenewalWithAWrongClock(t *testing.T) {
 		for _, jump := range []time.Duration{40 * day, -100 * day} {
 			c.clocks[0].Store(int64(jump))
 			time.Sleep(2 * time.Second)
-			own := check(pki.ReadCredentials(c.nodes[0].CredentialsFile()))
+			own := check(pki.ReadCredentials(c.Nodes[0].CredentialsFile()))
 			if err := own.Verify(time.Now()); err != nil || time.Until(own.Leaf().NotAfter) < 129*day {
 				t.Errorf("after a jump of %v, the certificate ends on %v: %v", jump, own.Leaf().NotAfter, err)
 			}
@@ -247,7 +224,7 @@ func TestRaftStateNeedsNoGrant(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := startSecured(t, 1, nil)
-		user := c.session(check(c.login("bob", client.Grants{Read: []string{"app/"}})))
+		user := c.session(c.AddUser("bob", client.Grants{Read: []string{"app/"}}).File)
 		if got := output(t, user, "status n1 -o json"); !strings.Contains(got, `"voted_for":"n1"`) {
 			t.Error(got)
 		}

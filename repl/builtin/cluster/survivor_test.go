@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
@@ -171,8 +172,10 @@ func TestStaleBackupNeedsToSeeAllUnappliedEntries(t *testing.T) {
 		s.createWithKey()
 		reader := ""
 		if s.secret != "" {
-			cluster := &secured{t: s.T, admin: s.shell(addresses(1))}
-			reader = check(cluster.login("reader", client.Grants{Read: []string{""}}))
+			admin := s.shell(addresses(1)).Env.Client
+			check(0, admin.AddUser(s.Context(), "reader", client.Grants{Read: []string{""}}))
+			token := check(admin.CreateToken(s.Context(), client.TokenRequest{User: "reader"}))
+			reader = testcluster.Login(s.T, admin.Addresses(), token).File
 		}
 		s.putEverywhere("red") // afterwards, n3 also knows the user
 		s.leaveStartOfTerm()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +19,7 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
@@ -40,7 +40,7 @@ func orPanic[T any](v T, err error) T {
 // shop is a secured node on which the user deploy causes accidents in the folder p/, and an admin repairs them.
 type shop struct {
 	t             *testing.T
-	dial          func(...client.Option) *client.Client
+	cluster       *testcluster.Cluster
 	admin, deploy *client.Client
 	shell         *script.Session
 	// beforeWrite, if it is set, is called before each transaction of the shell that may change keys.
@@ -48,38 +48,17 @@ type shop struct {
 }
 
 func openShop(t *testing.T, tune func(*node.Config)) *shop {
-	tcp, dir := testsched.TCP(t), t.TempDir()
-	secret := filepath.Join(dir, "secret")
-	orPanic(0, os.WriteFile(secret, orPanic(node.NewSecret("", false)), 0o600))
-	listener := orPanic(tcp.Listen("127.0.0.1:0"))
-	addresses := []string{listener.Addr().String()}
-	cfg := node.Config{
-		Name: "n1", DataDir: filepath.Join(dir, "n1"), Peers: addresses, SecretFile: secret, Network: tcp.Network,
-		KVListener: listener, RaftListener: orPanic(tcp.Listen("127.0.0.1:0")), SegmentBytes: testsched.SegmentBytes,
-	}
-	tune(&cfg)
-	t.Cleanup(orPanic(node.Open(cfg)).Kill)
-	orPanic(node.Init{Addresses: addresses, SecretFile: secret, Network: tcp.Network}.Run(t.Context()))
-	s := &shop{t: t, dial: func(options ...client.Option) *client.Client {
-		c := orPanic(client.Dial(addresses, append(options, client.WithDialOptions(testsched.DialOption(t)))...))
-		t.Cleanup(func() { c.Close() })
-		return c
-	}}
-	asAdmin := client.WithTLS(orPanic(node.SecretTLS(secret)))
-	s.admin = s.dial(asAdmin)
+	c := testcluster.StartPeers(t, 1, testcluster.WriteSecret(t.TempDir()), tune)
+	orPanic(c.Init().Run(t.Context()))
+	s := &shop{t: t, cluster: c, admin: c.Admin()}
 	s.deploy = s.user("deploy", client.Grants{Admin: true})
-	s.shell = s.shellOf(s.dial(asAdmin, client.WithDialOptions(grpc.WithChainStreamInterceptor(s.intercept))))
+	s.shell = s.shellOf(c.Admin(client.WithDialOptions(grpc.WithChainStreamInterceptor(s.intercept))))
 	return s
 }
 
 // user adds a user, and returns a client that has logged in.
 func (s *shop) user(name string, grants client.Grants) *client.Client {
-	ctx, file := s.t.Context(), filepath.Join(s.t.TempDir(), name+".pem")
-	orPanic(0, s.admin.AddUser(ctx, name, grants))
-	token := orPanic(s.admin.CreateToken(ctx, client.TokenRequest{User: name}))
-	own := orPanic(client.Login(ctx, s.admin.Addresses(), token, client.WithDialOptions(testsched.DialOption(s.t))))
-	orPanic(0, own.Write(file, time.Now()))
-	return s.dial(client.WithCredentials(file))
+	return s.cluster.AddUser(name, grants).Dial()
 }
 
 func (s *shop) shellOf(c *client.Client) *script.Session {

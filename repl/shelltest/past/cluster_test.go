@@ -2,16 +2,12 @@ package past
 
 import (
 	"encoding/json"
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"kv/client"
-	"kv/node"
-	"kv/node/nodetest/testsched"
+	"kv/node/nodetest/testcluster"
 	"kv/repl"
 	"kv/repl/script"
 )
@@ -41,22 +37,17 @@ func (c *cluster) check(err error) {
 func startCluster(t *testing.T, isSecured bool) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), shells: make(map[*user]*script.Session)}
 	var secretFile string
-	var asAdmin []client.Option
 	if isSecured {
-		secretFile = filepath.Join(c.dir, "secret")
-		secret, err := node.NewSecret("", false)
-		c.check(err)
-		c.check(os.WriteFile(secretFile, secret, 0o600))
-		tls, err := node.SecretTLS(secretFile)
-		c.check(err)
-		asAdmin = append(asAdmin, client.WithTLS(tls))
+		secretFile = testcluster.WriteSecret(c.dir)
 	}
-	addresses := c.startNodes(secretFile)
-	first := c.dial(addresses, asAdmin...)
+	nodes := testcluster.StartPeers(t, 3, secretFile)
+	_, err := nodes.Init().Run(t.Context())
+	c.check(err)
+	first := nodes.Admin()
 	for _, u := range users {
 		own := first
 		if isSecured {
-			own = c.login(first, u)
+			own = nodes.AddUser(u.name, grantsOf(u)).Dial()
 		}
 		c.shells[u] = repl.New(repl.Config{Client: own})
 		t.Cleanup(c.shells[u].Close)
@@ -64,54 +55,12 @@ func startCluster(t *testing.T, isSecured bool) *cluster {
 	return c
 }
 
-// startNodes founds a cluster, and returns its addresses. Without a secret, the cluster is open.
-func (c *cluster) startNodes(secretFile string) (addresses []string) {
-	tcp := testsched.TCP(c.t)
-	configs := make([]node.Config, 3)
-	for i := range configs {
-		kv, err := tcp.Listen("127.0.0.1:0")
-		c.check(err)
-		raft, err := tcp.Listen("127.0.0.1:0")
-		c.check(err)
-		name := fmt.Sprint("n", i+1)
-		configs[i] = node.Config{
-			Name: name, DataDir: filepath.Join(c.dir, name), SecretFile: secretFile, Network: tcp.Network,
-			KVListener: kv, RaftListener: raft, SegmentBytes: testsched.SegmentBytes,
-		}
-		addresses = append(addresses, kv.Addr().String())
-	}
-	for _, cfg := range configs {
-		cfg.Peers = addresses
-		n, err := node.Open(cfg)
-		c.check(err)
-		c.t.Cleanup(n.Kill)
-	}
-	_, err := node.Init{Addresses: addresses, SecretFile: secretFile, Network: tcp.Network}.Run(c.t.Context())
-	c.check(err)
-	return addresses
-}
-
-func (c *cluster) dial(addresses []string, options ...client.Option) *client.Client {
-	own, err := client.Dial(addresses, append(options, client.WithDialOptions(testsched.DialOption(c.t)))...)
-	c.check(err)
-	c.t.Cleanup(func() { own.Close() })
-	return own
-}
-
-// login adds a user who may read and write the folder, and returns a client of that user.
-func (c *cluster) login(admin *client.Client, u *user) *client.Client {
-	ctx, file := c.t.Context(), filepath.Join(c.dir, u.name+".pem")
-	grants := client.Grants{Read: []string{folder}, Write: []string{folder}}
+// grantsOf returns grants with which a user may read and write the folder.
+func grantsOf(u *user) client.Grants {
 	if u.isAdmin {
-		grants = client.Grants{Admin: true}
+		return client.Grants{Admin: true}
 	}
-	c.check(admin.AddUser(ctx, u.name, grants))
-	token, err := admin.CreateToken(ctx, client.TokenRequest{User: u.name})
-	c.check(err)
-	credentials, err := client.Login(ctx, admin.Addresses(), token, client.WithDialOptions(testsched.DialOption(c.t)))
-	c.check(err)
-	c.check(credentials.Write(file, time.Now()))
-	return c.dial(admin.Addresses(), client.WithCredentials(file))
+	return client.Grants{Read: []string{folder}, Write: []string{folder}}
 }
 
 // run runs a line as a script of a user does.

@@ -2,7 +2,6 @@ package target
 
 import (
 	"context"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/nodetest/testcluster"
 	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
@@ -19,35 +19,10 @@ import (
 
 // startWithDueLogin starts a secured node, and returns it with a credentials file that needs a renewal.
 func startWithDueLogin(t *testing.T) (*node.Node, string) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	tcp, network := testsched.TCP(t), client.WithDialOptions(testsched.DialOption(t))
-	kvPort, err := tcp.Listen("127.0.0.1:0")
-	check(err)
-	raftPort, err := tcp.Listen("127.0.0.1:0")
-	check(err)
-	n, err := node.Open(node.Config{
-		Name: "n1", DataDir: t.TempDir(), Secure: true, Bootstrap: true, CertificateLifetime: time.Minute,
-		KVListener: kvPort, RaftListener: raftPort, Network: tcp.Network, SegmentBytes: testsched.SegmentBytes,
-	})
-	check(err)
-	t.Cleanup(n.Kill)
-	admin, err := client.Dial([]string{n.KVAddress()}, client.WithCredentials(n.CredentialsFile()), network)
-	check(err)
-	defer admin.Close()
-	check(admin.AddUser(t.Context(), "bob", client.Grants{}))
-	token, err := admin.CreateToken(t.Context(), client.TokenRequest{User: "bob"})
-	check(err)
-	bob, err := client.Login(t.Context(), admin.Addresses(), token, network)
-	check(err)
-	file := filepath.Join(t.TempDir(), "bob.pem")
-	check(bob.Write(file, time.Now()))
+	c := testcluster.Start(t, 1, func(cfg *node.Config) { cfg.CertificateLifetime = time.Minute })
+	bob := c.AddUser("bob", client.Grants{})
 	time.Sleep(30 * time.Second)
-	return n, file
+	return c.Nodes[0].Node, bob.File
 }
 
 func delayRenewals(delay time.Duration) grpc.DialOption {

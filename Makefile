@@ -1,6 +1,8 @@
 # `make help-all` prints the comments that begin with ##. `make help` prints only their first section.
 GO ?= go
 TOOL = $(GO) tool -modfile="$(CURDIR)/proto/tools/go.mod"
+# With the tag, go test also has the slow tests. See node/nodetest/testsched/README.md.
+TEST = $(GO) test -tags slow
 FLAGS ?=
 
 .PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
@@ -18,7 +20,7 @@ style: ## run gofmt, and check the new lines of Go
 	@. .ci/checkout; if has_commit $(STYLE_BASE) 'the check of new lines'; then $(GO) run ./cmd/internal/style $(STYLE_BASE); fi
 
 test: ## run the tests, also the slow ones
-	$(GO) test -run . ./...
+	$(TEST) ./...
 
 check: ## run what CI runs. STEPS=-all for every step, -list for the names
 	@bash .ci/run $(STEPS)
@@ -27,7 +29,7 @@ gen: ## generate the Go code of the .proto files
 	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
 	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb
 
-LIST_TARGETS = awk -F ':.*\#\# ' '/^\#\# / { print "\n" substr($$0, 4) } /^[a-z%-]+:.*\#\# / { printf "  %-12s %s\n", $$1, $$2 }'
+LIST_TARGETS = awk -F ':.*\#\# ' '/^\#\# / { print "\n" substr($$0, 4) } /^[a-z%-]+:.*\#\# / { printf "  %-15s %s\n", $$1, $$2 }'
 help: ## list the everyday targets
 	@sed '/^## More tests/,$$d' Makefile | $(LIST_TARGETS)
 
@@ -43,51 +45,55 @@ tests_with = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$1/ { 
 run_tests_with = -run '^($(call tests_with,$1))$$'
 
 SLOW_CALL = ^.testsched\.Slow
-slow: ## run the tests that call testsched.Slow, which go test leaves out without -run
-	$(GO) test $(call run_tests_with,$(SLOW_CALL)) $(call packages_with,$(SLOW_CALL))
+SLOW_TAG = ^..go:build slow
+tagged_tests = $(shell grep -ohE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(call files_with,$(SLOW_TAG)) | cut -c 6- | paste -sd '|' -)
+slow: ## run the tests that go test leaves out: those that call testsched.Slow, and those in files with the tag slow
+	@$(TEST) $(FLAGS) -run '^($(call tests_with,$(SLOW_CALL))|$(tagged_tests))$$' $(call packages_with,$(SLOW_CALL)|$(SLOW_TAG))
 
 LONG_CALL = ^.testsched\.Long|testsched\.Size
 LONG_RUN = $(call run_tests_with,$(LONG_CALL))
 # The tests of the page run separately, with one test for each core at a time. Each test has a browser, and more browsers
 # can delay the nodes so much that they hold an election that the test does not expect.
 long: ## run the tests that call testsched.Long or testsched.Size, at their full size
-	KV_LONG=1 $(GO) test -timeout 1h -parallel 8 $(LONG_RUN) $(filter-out ./repl/page/,$(call packages_with,$(LONG_CALL)))
-	KV_LONG=1 $(GO) test -timeout 1h $(LONG_RUN) ./repl/page
+	KV_LONG=1 $(TEST) -timeout 1h -parallel 8 $(LONG_RUN) $(filter-out ./repl/page/,$(call packages_with,$(LONG_CALL)))
+	KV_LONG=1 $(TEST) -timeout 1h $(LONG_RUN) ./repl/page
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|.*Power(Failure|Cut)Anywhere
 SEQUENTIAL_PACKAGES = proto/fault|internal/pki|internal/textfile|repl/keyfile|repl/syntax
 COMPILING = Examples
-RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
+RACE_SKIPS = $(SEQUENTIAL)|$(COMPILING)
+RACE_FLAGS = -race -short -timeout 30m -skip '^Test($(RACE_SKIPS))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. Its tests
 # mostly wait for processes.
 race: ## run the tests with the race detector
-	$(RACE) -parallel 4 ./cmd/kv
-	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
+	$(TEST) $(RACE_FLAGS) -parallel 4 ./cmd/kv
+	$(TEST) $(RACE_FLAGS) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
 RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/storage ./node/fsm ./node/server \
-	./node/watch ./node/lease ./client ./client/concurrency ./client/mirror ./client/internal/route \
-	./internal/mux ./internal/requestid
-race-core: ## the same, only for whole nodes and the packages through which each request goes
-	$(RACE) $(RACE_CORE)
+	./node/watch ./node/lease ./client ./client/internal/route ./internal/mux ./internal/requestid
+# The tests of stored and damaged directories would take half of the time, so they are left to `make race`.
+race-core: RACE_SKIPS := $(RACE_SKIPS)|Release(Opens|Keeps|Accepts|FullBackup|Is).*|MistreatedDirectory
+race-core: ## the same without the slow tests, for whole nodes and the packages through which each request goes
+	$(GO) test $(RACE_FLAGS) $(RACE_CORE)
 
 PACKAGES ?= $(error name the packages, as in: make repeat PACKAGES=./repl/builtin/cluster)
 repeat: RUNS = 300
 repeat: ## run the tests of PACKAGES RUNS=300 times, and count the failures. FLAGS='-run TestNew' for one test
-	RUNS='$(RUNS)' $(GO) test -count 1 -timeout 0 -exec 'bash "$(CURDIR)/.ci/repeat"' $(PACKAGES) $(FLAGS)
+	RUNS='$(RUNS)' $(TEST) -count 1 -timeout 0 -exec 'bash "$(CURDIR)/.ci/repeat"' $(PACKAGES) $(FLAGS)
 
 stall: ## freeze the tests at random moments. FLAGS='-count 20 -run TestNew' for one test
-	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' $(FLAGS) ./...
+	KV_LONG=1 $(TEST) -exec 'bash "$(CURDIR)/.ci/stall"' $(FLAGS) ./...
 
 # Go minimizes each input that finds new coverage, in a number of runs that is quadratic in its length, and fuzzes nothing
 # meanwhile. Its default limit for one input is a minute.
 FUZZTIME ?= 10s
 fuzz: ## run each fuzz target for FUZZTIME=10s
 	@for p in $$($(GO) list ./...); do \
-		for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
-			echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$p || exit 1; \
+		for f in $$($(TEST) -list '^Fuzz' $$p | grep '^Fuzz'); do \
+			echo "$$p $$f"; $(TEST) -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$p || exit 1; \
 		done; \
 	done
 
@@ -95,54 +101,54 @@ fuzz: ## run each fuzz target for FUZZTIME=10s
 RUNS ?= 2000
 SEED ?= $(shell date +%s)
 explore: ## interrupt joins, removals and elections at random steps, RUNS=2000 times
-	$(GO) test -timeout 0 ./node/nodetest/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
+	$(TEST) -timeout 0 ./node/nodetest/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
 life: RUNS = 100
 life: ## replace all members of a secured cluster under its clients, in RUNS=100 random orders
-	$(GO) test -count 1 -timeout 0 ./node/auth -run '^TestClientsOutliveAllMembers$$' -runs $(RUNS) -seed $(SEED)
+	$(TEST) -count 1 -timeout 0 ./node/auth -run '^TestClientsOutliveAllMembers$$' -runs $(RUNS) -seed $(SEED)
 
 # repl/shelltest/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
 truth: RUNS = $(if $(PLAN),1,1000)
 truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what the shell says
-	$(GO) test -count 1 -timeout 0 ./repl -run '^TestTruth(OfSlowElections)?$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
+	$(TEST) -count 1 -timeout 0 ./repl -run '^TestTruth(OfSlowElections)?$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
 		-plan '$(PLAN)' -transcripts '$(abspath $(TRANSCRIPTS))' $(FLAGS)
 
 past: RUNS = 200
 past: ## undo, revert and restore in RUNS=200 random histories, and judge them by the manual. RUNS=1 SEED=7 shows one
-	$(GO) test -count 1 -timeout 0 ./repl/shelltest/past $(if $(filter 1,$(RUNS)),-v) -runs $(RUNS) -seed $(SEED) $(FLAGS)
+	$(TEST) -count 1 -timeout 0 ./repl/shelltest/past $(if $(filter 1,$(RUNS)),-v) -runs $(RUNS) -seed $(SEED) $(FLAGS)
 
 # It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.
 chaos: ## check that chaos finds the planted bugs, and none without them. CHAOS_SEEDS=200 for many seeds
-	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/builtin/chaos
-	$(GO) test -timeout 0 ./node/nodetest/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
+	$(GO) test -tags slow,planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/builtin/chaos
+	$(TEST) -timeout 0 ./node/nodetest/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
 	GO="$(GO)" bash .ci/chaos
 
 STARTS ?= 5
 HARD_STARTS ?= 50
 lessons: ## start each lesson many times beside two busy loops. STARTS=1 HARD_STARTS=2 for a short run
 	dir=$$(mktemp -d) && trap 'kill $$busy; rm -rf "$$dir"' EXIT && trap 'exit 1' INT TERM && \
-		$(GO) test -c -o "$$dir/test" ./repl/lessons && \
+		$(TEST) -c -o "$$dir/test" ./repl/lessons && \
 		for i in 1 2; do sh -c 'while :; do :; done' & busy="$$busy $$!"; done && \
 		KV_LONG=1 "$$dir/test" -test.v -test.run '^TestStarts$$' -starts $(STARTS) -hard-starts $(HARD_STARTS) $(FLAGS)
 
 SEEDS ?= 20
 wander: ## let SEEDS students leave the recipe of each lesson, and find their way to its end
-	$(GO) test -count 1 -timeout 2h ./repl/lessons -run '^TestWanderingStudent$$' -seeds $(SEEDS) $(FLAGS)
+	$(TEST) -count 1 -timeout 2h ./repl/lessons -run '^TestWanderingStudent$$' -seeds $(SEEDS) $(FLAGS)
 
 LIARS ?= 100
 lies: ## type random commands with lies, LIARS=100 times, and take chapters 5 and 6 twenty times at two speeds
-	$(GO) test -count 1 -timeout 0 ./repl/lessons -run '^Test(RandomLies|SameEnd|ExamsEndTheSameWay)$$' \
+	$(TEST) -count 1 -timeout 0 ./repl/lessons -run '^Test(RandomLies|SameEnd|ExamsEndTheSameWay)$$' \
 		-liars $(LIARS) -runs 20 -reading 5s $(FLAGS)
 
 arrangements: ## start real nodes on 500 sets of logs from a model of Raft. FLAGS='-model-seed 7' for given ones
-	KV_LONG=1 $(GO) test -count 1 -timeout 1h ./node/playground -run '^TestModel' $(FLAGS)
+	KV_LONG=1 $(TEST) -count 1 -timeout 1h ./node/playground -run '^TestModel' $(FLAGS)
 
 DURATION ?= 10m
 busy-neighbor: ## revert a quiet folder after DURATION=10m of writes beside it, on three secured nodes under kills
-	KV_LONG=1 $(GO) test -count 1 -timeout 0 -v ./cmd/kv -run '^TestQuietFolderOutlastsItsNeighbor$$' -neighbor-time $(DURATION)
+	KV_LONG=1 $(TEST) -count 1 -timeout 0 -v ./cmd/kv -run '^TestQuietFolderOutlastsItsNeighbor$$' -neighbor-time $(DURATION)
 
 troubles: ## cross each trouble of a cluster with the commands of the shell, on a terminal of 80 by 24
-	KV_LONG=1 $(GO) test -count 1 -parallel 4 ./repl -run '^TestTroubles$$' $(FLAGS)
+	KV_LONG=1 $(TEST) -count 1 -parallel 4 ./repl -run '^TestTroubles$$' $(FLAGS)
 
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
@@ -165,7 +171,7 @@ page-logic: ## test what the page decides, without a browser. Needs Node.js 26 o
 site: ## write the playground for a browser tab to dist/site
 	$(GO) run ./cmd/internal/site dist/site
 
-ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
+ON_SITE = $(TEST) -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
 IN_WORKER = KV_SITE="$(CURDIR)/dist/site" node
 site-test: site ## test the site. Also needs Node.js 26 or newer
 	$(IN_WORKER) --test cmd/tab/workertest/*.test.js
@@ -183,11 +189,11 @@ site-bench: site ## measure the site
 
 # `make site course FLAGS=-site=../../dist/site` takes the course in a tab.
 course: ## take every lesson on a phone and on a laptop. SCREENSHOTS=DIRECTORY saves a picture of each step
-	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)' $(FLAGS)
+	KV_LONG=1 $(TEST) -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)' $(FLAGS)
 
 CLICK_SEEDS ?= 10
 clicks: ## click on random controls at two window sizes, with CLICK_SEEDS=10 seeds. FLAGS='-first-seed 7' for others
-	$(GO) test -count 1 -timeout 2h ./repl/page -run '^TestClicks$$' -click-seeds $(CLICK_SEEDS) $(FLAGS)
+	$(TEST) -count 1 -timeout 2h ./repl/page -run '^TestClicks$$' -click-seeds $(CLICK_SEEDS) $(FLAGS)
 
 # `make site browsers FLAGS=-site=../../dist/site` tests the site.
 BROWSERS ?= firefox webkit
@@ -196,35 +202,24 @@ browsers: ## test the page in Firefox and WebKit. Needs firefox-esr, webkit2gtk-
 	for browser in $(BROWSERS); do \
 		pictures='$(if $(SCREENSHOTS),$(abspath $(SCREENSHOTS))/)'; pictures=$${pictures:+$$pictures$$browser}; \
 		mkdir -p "$${pictures:-.}" && KV_BROWSER=$$browser KV_LONG=1 xvfb-run -a -s '-screen 0 2000x1300x24' \
-			$(GO) test -count 1 -timeout 1h -parallel 1 ./repl/page -run '$(IN_BROWSERS)' -screenshots "$$pictures" $(FLAGS) || exit 1; \
+			$(TEST) -count 1 -timeout 1h -parallel 1 ./repl/page -run '$(IN_BROWSERS)' -screenshots "$$pictures" $(FLAGS) || exit 1; \
 	done
 
 picture: ## film the page for the README
-	$(GO) test -count 1 -v ./repl/page -run '^TestPicture$$' -picture page.gif
+	$(TEST) -count 1 -v ./repl/page -run '^TestPicture$$' -picture page.gif
 
 ## Linters
 
-# The program of a tab, with the tags of cmd/internal/site.
-TAB_TAGS = -tags grpcnotrace,nethttpomithttp2
-TAB_PACKAGES = ./cmd/tab
-
-lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
-	GOOS=linux $(GO) vet ./...
-	GOOS=darwin $(GO) vet ./...
-	GOOS=windows $(GO) vet ./...
-	GOOS=linux $(GO) vet -tags programs ./cmd/kv
-	GOOS=linux $(GO) vet -tags kubernetes ./cmd/internal/kubernetes
-	GOOS=linux $(GO) vet -tags networks ./cmd/internal/networks
-	GOOS=windows $(GO) vet -tags desks ./cmd/internal/desks
-	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
-	$(TOOL) staticcheck ./...
-	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
-		$(GO) vet $(TAB_TAGS) $(TAB_PACKAGES) && "$$staticcheck" -tests=false $(TAB_TAGS) $(TAB_PACKAGES)
+lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck. FLAGS=-new for less, as in CI
+	GO="$(GO)" bash .ci/lint $(FLAGS)
 
 lint-page: ## run eslint and tsc on the page and the tab. Needs Node.js 26 or newer, and npm
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
 	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/webtest repl/page/testdata cmd/tab/web cmd/tab/workertest
 	cd repl/page/_lint && node_modules/.bin/tsc
+
+lint-node-retry: ## run eslint and tsc on examples/node-retry. Needs Node.js 26 or newer, and npm
+	cd examples/node-retry && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent lint
 
 alerts: ## test the alert rules. Needs promtool, which is part of Prometheus
 	promtool test rules examples/operate/alerts_test.yml
@@ -249,7 +244,7 @@ vuln: ## look for known vulnerabilities, if their database can be reached
 
 on-etcd: ## run the shell and kv migrate on a real etcd. ETCD=PROGRAM for another release than 3.7
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/... ./repl/builtin/keys ./repl/keyspace ./repl/page ./cmd/kv
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(TEST) -count 1 -run OnEtcd $(FLAGS) ./client/... ./repl/builtin/keys ./repl/keyspace ./repl/page ./cmd/kv
 
 # FLAGS are those of go test, such as '-run TestWatch'.
 etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness ## run tests of Kubernetes and etcd on kv, in 9 minutes
@@ -260,7 +255,7 @@ etcd-%: ## run one suite: kubernetes, cacher, common, robustness, or programs (n
 programs: ## compare kv lock with flock(1), in 3 minutes. Needs Linux and etcdctl
 	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
-node-retry: ## lint and run examples/node-retry, also on a secured cluster. Needs Node.js 26 or newer, and npm
+node-retry: lint-node-retry ## lint and run examples/node-retry, also on a secured cluster. Needs Node.js 26 or newer, and npm
 	GO="$(GO)" bash .ci/node-retry
 
 kubernetes: ## run docs/operate/kubernetes.md on a real API server. Needs root on Linux, and Kubernetes or micromamba
@@ -269,7 +264,7 @@ kubernetes: ## run docs/operate/kubernetes.md on a real API server. Needs root o
 ## Measurements
 
 bench: ## run the Go benchmarks, and kv bench on a playground
-	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...
+	$(TEST) -run '^$$' -bench . -benchmem -timeout 1h ./...
 	$(GO) run ./cmd/kv bench -playground -preload -duration 5s
 
 versus: ## compare kv with etcd, in 30 minutes. examples/versus/README.md has FLAGS for shorter runs
@@ -279,10 +274,10 @@ width: ## time each command and call at two sizes, beside etcd, in 30 minutes. N
 	cd examples/versus && $(GO) run . -only width $(FLAGS)
 
 cancellations: ## time the puts of 16 writers that cancel some calls, beside a frozen member. Needs Linux
-	$(GO) test -run '^$$' -bench '^BenchmarkCancellations$$' -benchtime 1x $(FLAGS) ./cmd/kv
+	$(TEST) -run '^$$' -bench '^BenchmarkCancellations$$' -benchtime 1x $(FLAGS) ./cmd/kv
 
 large-changes: ## kill the leader in changes of 10,000 keys, and a revert of 200,000. Time the puts beside a change
-	KV_LONG=1 $(GO) test -count 1 -run '^Test(NoReaderSeesAPartOfAChange|PrintedLineFinishesAKilledRevert)$$' \
+	KV_LONG=1 $(TEST) -count 1 -run '^Test(NoReaderSeesAPartOfAChange|PrintedLineFinishesAKilledRevert)$$' \
 		-bench '^BenchmarkPutsBesideALargeChange$$' -benchtime 20x $(FLAGS) ./cmd/kv
 
 ## Releases (see cmd/internal/README.md)
@@ -296,4 +291,4 @@ compat: ## compare with the last release, and upgrade from it. FLAGS='-run TestG
 
 DIR ?= node/testdata/releases
 stored: ## open the stored clusters in the folder DIR=node/testdata/releases
-	$(GO) test -count 1 ./node -run '^TestRelease' -releases '$(abspath $(DIR))' $(FLAGS)
+	$(TEST) -count 1 ./node -run '^TestRelease' -releases '$(abspath $(DIR))' $(FLAGS)

@@ -111,6 +111,7 @@ func TestAddressMovesToOtherCluster(t *testing.T) {
 // A client that reached only one of its addresses at first finds out later that the others belong
 // to another cluster.
 func TestOtherClusterAnswersLater(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	stray, late := newMember(t, "n1"), deadAddress(t)
 	stray.script(func(m *member) { m.cluster = "stray" })

@@ -44,6 +44,7 @@ func reversed(keys []string) []string {
 const listedKeys, listedSize = 1000, 6 << 10
 
 func TestListingGoesOn(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	worldtest.OnBothAPIs(t, 1, nil, func(t *testing.T, w *worldtest.World) {
 		c, ctx := w.Dial(), t.Context()

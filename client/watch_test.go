@@ -395,6 +395,7 @@ func TestWatchOutlivesTimeout(t *testing.T) {
 }
 
 func TestWatchFlowControl(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m := newMember(t, "n1")
 	const n = 500

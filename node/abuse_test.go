@@ -134,6 +134,7 @@ func skipInShort(t *testing.T) {
 
 // HPACK refers to a header of 4 KB by a single byte.
 func TestMemoryOfCompressedHeaders(t *testing.T) {
+	testsched.Slow(t)
 	skipInShort(t)
 	onBothPorts(t, func(t *testing.T, n *node.Node, address string) {
 		before := heap()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -52,6 +53,7 @@ func atEachSite(t *testing.T, test func(*site)) {
 }
 
 func TestNodeWarnsOfTheMemberWhoseAddressItTakes(t *testing.T) {
+	testsched.Slow(t)
 	atEachSite(t, func(s *site) {
 		log := s.joinAt("n4", "n1")
 		if strings.Count(log, displacedWarning) != 1 || !strings.Contains(log, "`kv remove n1`") {
@@ -73,6 +75,7 @@ func TestNodeWarnsOfTheMemberWhoseAddressItTakes(t *testing.T) {
 }
 
 func TestReplacementsAndMovesGiveNoWarning(t *testing.T) {
+	testsched.Slow(t)
 	atEachSite(t, func(s *site) {
 		if !s.peers {
 			s.remove("n2", "n1")

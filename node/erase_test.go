@@ -80,6 +80,7 @@ func (s *site) expectClean(names ...string) {
 
 // The cluster is idle, so each member must ask for the entries that it needs.
 func TestErasedValuesLeaveTheFiles(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, returnsAfter := range map[string]time.Duration{"from the log": 0, "from a snapshot": time.Minute} {
 		t.Run(name, func(t *testing.T) {

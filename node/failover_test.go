@@ -93,6 +93,7 @@ func (c *pausable) transfer(t *testing.T, to int) {
 }
 
 func TestFrozenLeader(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
@@ -124,6 +125,7 @@ func TestFrozenLeader(t *testing.T) {
 
 // A pause of 300 ms causes no election, wherever it falls between two heartbeats.
 func TestShortPauseOfTheLeader(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	pauses := testsched.Size(t, 3, 100)
 	testsched.Virtual(t, func(t *testing.T) {
@@ -156,6 +158,7 @@ func TestReadAfterFrozenLeader(t *testing.T) {
 // After one election in vain, all members wait for the whole timeout. The minute between some of the faults would
 // otherwise make the network calm again.
 func TestFailoverLearns(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	pauseLeader := func(t *testing.T, c *pausable) { c.elects(t, 650*ms) }
@@ -199,6 +202,7 @@ func TestFailoverLearns(t *testing.T) {
 
 // Whoever leads after a false alarm, its followers wait: the former leader, the next one, and the mere voter.
 func TestEachMemberLearnsOfFalseAlarm(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newPausable(t, 0)
@@ -248,6 +252,7 @@ func TestFailoverStaysFast(t *testing.T) {
 // Once a member is removed, its name and address are free for another cluster at once. That includes a former leader,
 // for which the followers have been asking.
 func TestRemovedMemberIsLeftAlone(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, leader := range []string{"n1", "n2"} {
 		t.Run(leader+" leads", func(t *testing.T) {
@@ -269,6 +274,7 @@ func TestRemovedMemberIsLeftAlone(t *testing.T) {
 
 // n3 was down during the removal, so it still calls n1 when it starts.
 func TestRestartedMemberLeavesFormerOneAlone(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3", "n4")
 		s.lead("n2")
@@ -290,6 +296,7 @@ func TestRestartedMemberLeavesFormerOneAlone(t *testing.T) {
 
 // The notice of a removal may reach a new cluster at the member's address. That is no sign of a mistaken -bootstrap.
 func TestLateNoticeOfRemoval(t *testing.T) {
+	testsched.Slow(t)
 	late := grpc.WithChainUnaryInterceptor(func(
 		ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker,
 		options ...grpc.CallOption,

@@ -27,6 +27,7 @@ func (m *machine) putsWithin(t *testing.T, limit time.Duration) bool {
 
 // A playground delays only messages. Here the handshakes of TCP and TLS take their round trips, too.
 func TestFirewallInSecuredCluster(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ roundTrip, within time.Duration }{
 		"fast links":    {2 * memnet.Latency, 5 * time.Second},

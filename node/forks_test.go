@@ -417,6 +417,7 @@ func TestRestoredFormerMemberStops(t *testing.T) {
 
 // Old copies of two removed members are a majority of their configuration, and call the member that has stayed.
 func TestRestoredFormerMembersStopNobody(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.lead("n3")
@@ -460,6 +461,7 @@ func identityOf(t *testing.T, dir string) (id storage.Identity) {
 
 // n1 and n2 commit a write while n3 is down. n1 stops, n2 is restored, and n2 and n3 go on without the write.
 func TestLastCopyOfAWriteIsKept(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, variant := range []string{"log", "snapshot", "same term"} {
 		t.Run(variant, func(t *testing.T) {
@@ -494,6 +496,7 @@ func TestLastCopyOfAWriteIsKept(t *testing.T) {
 
 // An old copy of one follower of three does no harm, and catches up. A damaged or missing record proves nothing.
 func TestRestoredFollowerCatchesUp(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		restore := s.copyRunning("n2")
@@ -512,6 +515,7 @@ func TestRestoredFollowerCatchesUp(t *testing.T) {
 
 // kv 0.4.0 has marked n2 as removed by mistake.
 func TestRemovedDirectoryIsRecovered(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		restoreOnlyVoter(s, 0)
 		editIdentity(s.T, s.dir("n2"), func(id *storage.Identity) { id.Removed = true })
@@ -566,6 +570,7 @@ func TestRecoveryOfARemovedMemberGivesUpNobody(t *testing.T) {
 // A member that was removed while it was down does not know that. It cannot be recovered beside its cluster, and
 // recovering it while the cluster is down does not make a successor that the cluster believes.
 func TestRecoveredFormerMemberStopsNobody(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.kill("n3")

@@ -82,6 +82,7 @@ func (s *site) drill() *node.Node {
 // The members that a recovery has given up stop serving when they meet the new cluster, also after its first
 // member has left.
 func TestGivenUpMembersStop(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, variant := range []string{"survivor", "later member"} {
 		t.Run(variant, func(t *testing.T) {
@@ -119,6 +120,7 @@ func TestGivenUpMembersStop(t *testing.T) {
 
 // A watch that stayed at a given-up member would miss all events of the new cluster.
 func TestWatchEndsWhenItsMemberIsGivenUp(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	atSite(t, siteKind{}, func(s *site) {
 		s.join("n1", "n2", "n3")
@@ -140,6 +142,7 @@ func TestWatchEndsWhenItsMemberIsGivenUp(t *testing.T) {
 // Somebody recovers a copy of n1 while the cluster is down, for practice. That stops no member, also not when the real
 // n1 is down later.
 func TestRecoveredCopyStopsNobody(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.kill("n1", "n2", "n3")
@@ -182,6 +185,7 @@ func TestDrillEndsWhenTheRealMemberAnswers(t *testing.T) {
 
 // Copies of n1 and of n3 were recovered. Each of the two waits for the other, and n2 waits for both.
 func TestEachSuccessorNeedsItsOwnProof(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.drill()
 		s.kill("n2", "n3")
@@ -207,6 +211,7 @@ func (s *site) awaitServing(name string) {
 
 // n3 has never met the successor. It must not get a majority from n2, whether it leads already or not.
 func TestGivenUpMemberDoesNotVote(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.kill("n1", "n2", "n3")

@@ -54,6 +54,7 @@ func expectVoters(ctx context.Context, t *testing.T, cl *client.Client, want str
 }
 
 func TestLearnerStaysOne(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)
@@ -109,6 +110,7 @@ func TestLearnerServesClients(t *testing.T) {
 }
 
 func TestLearnersElectNobody(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)
@@ -126,6 +128,7 @@ func TestLearnersElectNobody(t *testing.T) {
 
 // In virtual time, only a wait takes time. So each time must be what it is without the learners.
 func TestTroubledLearnersDelayNothing(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, f := range map[string]fault.Fault{
 		"far":     {Kind: fault.Delay, From: "n1", Delay: 100 * time.Millisecond},

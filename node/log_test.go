@@ -208,7 +208,10 @@ func expectNoErrors(t *testing.T, c *machines) {
 	}
 }
 
-func TestLogOfAbsentFollower(t *testing.T) { testAbsentFollower(t, 10*time.Second) }
+func TestLogOfAbsentFollower(t *testing.T) {
+	testsched.Slow(t)
+	testAbsentFollower(t, 10*time.Second)
+}
 
 func TestLogOfFollowerAbsentForAMinute(t *testing.T) {
 	testsched.Long(t)
@@ -267,6 +270,7 @@ func TestLogWithoutMajority(t *testing.T) {
 }
 
 func TestHealthyClusterLogsNoError(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newMachines(t, func(cfg *node.Config) { cfg.Bootstrap, cfg.AllowAnyone = cfg.Name == "n1", true })

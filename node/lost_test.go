@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -43,6 +44,7 @@ func (s *site) expectError(err error, texts ...string) {
 
 // n1 and n3 confirm a write that n2 lacks. If n3 started without it while n1 is down, n2 and n3 would forget it.
 func TestDamagedMemberMakesTheClusterForgetNothing(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, damage := range map[string]func(s *site){
 		"emptied log":       func(s *site) { s.replacePart("n3", "log", image{"log": nil}) },
@@ -98,6 +100,7 @@ func TestInstalledSnapshotIsMissed(t *testing.T) {
 
 // The snapshot of n1 says that it is the only member. Only its file lineage knows n2 and n3.
 func TestRecoveryKnowsMembersOfTheLostLog(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.put("n1", "a")
 		s.compact("n1")
@@ -172,6 +175,7 @@ func TestSnapshotsFromBeforeARecoveryAreRefused(t *testing.T) {
 }
 
 func TestSecondRecoveryStillGivesUpTheOldMembers(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.put("n1", "a")

@@ -76,6 +76,7 @@ func atFounders(t *testing.T, test func(*site)) {
 }
 
 func TestFounderWithoutTwoPartsMakesNoSecondCluster(t *testing.T) {
+	testsched.Slow(t)
 	atFounders(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.kill("n1")
@@ -127,6 +128,7 @@ func TestOnlyMemberWithoutTwoPartsIsRecovered(t *testing.T) {
 
 // The log of n1 is gone, or is from when n1 was alone. Only its file lineage knows n2 and n3.
 func TestRecoveryWithoutIdentityKnowsMembersOfTheLostLog(t *testing.T) {
+	testsched.Slow(t)
 	atFounders(t, func(s *site) {
 		alone := s.copyOf("n1")
 		s.join("n1", "n2", "n3")
@@ -228,6 +230,7 @@ func TestOldLineageHidesNoVoterOfACompactedLog(t *testing.T) {
 
 // The recovery has given up nobody, so nothing shows that the identity is old. n2 and n3 have the new cluster ID.
 func TestIdentityFromBeforeARecoveryHidesNoRunningVoter(t *testing.T) {
+	testsched.Slow(t)
 	atFounders(t, func(s *site) {
 		s.kill("n1")
 		before := imageOf(s.dir("n1"))
@@ -242,6 +245,7 @@ func TestIdentityFromBeforeARecoveryHidesNoRunningVoter(t *testing.T) {
 
 // Two parts return from different times, and each knows only n1. A third part still names n2 and n3.
 func TestTwoOldPartsHideNoVoter(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for part, grow := range map[string]func(*site){
 		"log":       func(*site) {},

@@ -58,6 +58,7 @@ func TestBothClustersReportTheOther(t *testing.T) {
 
 // The old members have removed the lost n1 before they hear of its recovered copy. They go on, and report it.
 func TestSuccessorOfFormerMemberIsReported(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.kill("n1", "n2", "n3")

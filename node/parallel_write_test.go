@@ -213,6 +213,7 @@ func TestLeaderDiskFailsAfterReplication(t *testing.T) {
 // A leader whose disk hangs is replaced. It enters no later term, and so grants no vote, before its disk
 // has the entries that it has replicated.
 func TestDeposedLeaderWithHungDisk(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)

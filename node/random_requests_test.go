@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"kv/node"
+	"kv/node/nodetest/testsched"
 )
 
 // The values of random requests: small numbers, which may be valid IDs, and the limits of the types.
@@ -120,6 +121,7 @@ func callRandomly(ctx context.Context, conn grpc.ClientConnInterface, method pro
 
 // No request to either port causes a panic.
 func TestRandomRequests(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for port, ofRaft := range map[string]bool{"clients": false, "nodes": true} {
 		t.Run(port, func(t *testing.T) {

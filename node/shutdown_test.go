@@ -17,6 +17,7 @@ import (
 // hashicorp/raft forgets the futures of unapplied entries when it shuts down. A node that is killed must
 // answer those writes all the same. The test runs alone, because its load would cause elections in other tests.
 func TestKillAnswersAllWrites(t *testing.T) {
+	testsched.Slow(t)
 	rounds := testsched.Size(t, 10, 40)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

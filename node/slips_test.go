@@ -135,6 +135,7 @@ func TestJoinRefusesUnusedCluster(t *testing.T) {
 
 // A member whose -join leads to another cluster warns, but goes on if anybody may depend on it.
 func TestJoinOfOtherClusterStopsNoMemberInUse(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, use := range map[string]func(ctx context.Context, t *testing.T, n *seat) error{
 		"a deleted key": func(ctx context.Context, t *testing.T, n *seat) error {
@@ -171,6 +172,7 @@ func TestJoinOfOtherClusterStopsNoMemberInUse(t *testing.T) {
 // A member that learns of the other cluster after its start goes on. Its warning ends when the other node has joined
 // it.
 func TestJoinFindsOtherClusterLater(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	openAndSecured(t, func(t *testing.T, secured bool) {
 		n1, n2 := newSeat(t, 1), newSeat(t, 2).bootstrap(secured)
@@ -213,6 +215,7 @@ func (s *seat) expectAddress(want string) {
 }
 
 func TestAddressOfAnotherMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	openAndSecured(t, func(t *testing.T, secured bool) {
 		ctx := testContext(t)

@@ -59,6 +59,7 @@ func findOnEtcd(t *testing.T, n *node.Node, name string) (*grpc.ClientConn, uint
 
 // n1 leads, and n2 gets the call.
 func TestChangesWorkThroughAFollower(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	isRemoved := func(n *node.Node) bool { return kverr.ErrRemoved.Is(n.Err()) }
 	leads := func(n *node.Node) bool { _, leads := n.Leads(); return leads }
@@ -127,6 +128,7 @@ func loseAnswer(ctx context.Context, _ error) error {
 func passAnswer(_ context.Context, answer error) error { return answer }
 
 func TestFollowerRepeatsTheRemovalOfItsLeader(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for service, remove := range map[string]change{"kv": removeOnKV, "etcd": removeOnEtcd} {
 		for answer, end := range map[string]func(context.Context, error) error{"lost": loseAnswer, "sent": passAnswer} {
@@ -144,6 +146,7 @@ func TestFollowerRepeatsTheRemovalOfItsLeader(t *testing.T) {
 }
 
 func TestClusterChangesBeforeARemovalIsRepeated(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, test := range map[string]struct {
 		meanwhile func(*site)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package repl
 
 import (
@@ -208,7 +210,6 @@ var commandsOnNodes = []string{
 // In each state of a playground, each command ends or says what it waits for, and its advice leads to a healthy
 // cluster. `make slow` runs the commands as a script, and `make long` also types them.
 func TestAdviceLeadsOn(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	ways := testsched.Size(t, []string{"script"}, []string{"script", "typed"})
 	for _, state := range playgroundStates {

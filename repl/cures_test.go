@@ -1,3 +1,5 @@
+//go:build slow
+
 package repl
 
 import (
@@ -64,7 +66,6 @@ func (n *newcomer) secondTerminal() *newcomer {
 // Wherever a person meets a trouble of a playground, the advice names the command that cures it, and that
 // command works.
 func TestAdviceNamesTheCure(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	for _, c := range playgroundTroubles {
 		for _, place := range []string{"script", "prompt", "second script", "second prompt"} {

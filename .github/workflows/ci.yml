@@ -57,7 +57,7 @@ jobs:
           $env:Path += ";$(go env GOPATH)\bin"
           go test -tags desks -count 1 -v ./cmd/internal/desks -kv (Get-Command kv).Source
       - if: ${{ !cancelled() }}
-        run: go test -run . ./...
+        run: go test -tags slow ./...
 
   macos:
     runs-on: macos-15
@@ -74,7 +74,7 @@ jobs:
           PATH="$PATH:$(go env GOPATH)/bin"
           go test -tags desks -count 1 -v ./cmd/internal/desks -kv "$(command -v kv)"
       - if: ${{ !cancelled() }}
-        run: go test -run . ./...
+        run: go test -tags slow ./...
 
   # The site depends only on its own tests and those of the lessons, so that a new advisory, for example, cannot stop it.
   site:
@@ -92,7 +92,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 26
-      - run: go test -run . ./repl/lessons
+      - run: go test -tags slow ./repl/lessons
       - run: bash .ci/run site-test
       - uses: actions/upload-pages-artifact@v4
         with:

@@ -55,6 +55,7 @@ func TestRevisionsRiseWithEachRestore(t *testing.T) {
 
 // A node of a cluster that was restored long ago has lost its disk, and is the first that `kv init -from` asks.
 func TestEmptyNodeIsNoProofOfARestore(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		old := startPeers(t, 1, "", untuned)

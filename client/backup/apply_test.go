@@ -182,6 +182,7 @@ func many(keys int) *memory {
 
 // An interrupted restore reports its progress, and another one completes it.
 func TestInterruptedRestore(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, c := range []struct {
 		err     error

@@ -110,6 +110,7 @@ func TestRestoreIntoNewCluster(t *testing.T) {
 // Other clients write during a restore, and the leader is killed. The restore undoes no write that was
 // acknowledged after the plan, and all other keys have the values of the backup.
 func TestRestoreDuringWritesAndLeaderLoss(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		nodes, c := cluster(t)
@@ -189,6 +190,7 @@ func writers(t *testing.T, ctx context.Context, c *client.Client, keys int) func
 
 // A backup continues on another member, at the same revision, if the first one fails.
 func TestBackupOutlivesMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		nodes, c := cluster(t)

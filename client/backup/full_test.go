@@ -88,6 +88,7 @@ func untuned(*node.Config) {}
 
 // After the loss of all machines, the secret and a full backup bring back all but the members.
 func TestLossOfAllMachines(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx, secret := t.Context(), testcluster.WriteSecret(t.TempDir())

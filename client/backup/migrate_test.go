@@ -58,6 +58,7 @@ func deleteFrom(inSource bool, key string) step {
 }
 
 func TestMigrate(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const inSource, inTarget = true, false
 	revoke := func(ctx context.Context, source, _ *client.Client) error {
@@ -143,6 +144,7 @@ func TestMigrate(t *testing.T) {
 
 // A key of another client stays, also if an interrupted attempt has gone on writing after it.
 func TestMigrateKeepsForeignKey(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	ctx, source, target := t.Context(), single(t), single(t)
 	for i := range 3 { // too large for one transaction

@@ -273,6 +273,7 @@ func TestRestoreIntoSlowCluster(t *testing.T) {
 
 // A member that was restarted alone has applied nothing. Its backup must not even begin.
 func TestBackupOfRestartedMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		nodes, c := cluster(t)

@@ -81,6 +81,7 @@ func TestTransfer(t *testing.T) {
 
 // This is the part of TestTransfer that is quick enough for every run, on one node.
 func TestMoveLosesNoWrite(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		p := startPeers(t, 1, "", func(c *node.Config) { c.Limits.MaxTxnOps = 128 }) // so that 100 keys are not atomic

@@ -18,6 +18,7 @@ import (
 	"kv/client/internal/worldtest"
 	"kv/internal/test/must"
 	"kv/node"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -169,6 +170,7 @@ func (w *world) outage(names ...string) (end func()) {
 
 // The context has no deadline, and the outage outlasts the client's timeout.
 func TestReleaseOutlastsTheTimeoutOfTheClient(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	onBothAPIs(t, 2, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
@@ -272,6 +274,7 @@ func TestUnlockWithAnErrorReleasesNothing(t *testing.T) {
 
 // The put of a Lock arrives long after the Lock has given up.
 func TestLatePutLeavesNoKey(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
@@ -387,6 +390,7 @@ func TestTokenEndsWithTheSession(t *testing.T) {
 
 // Data below the name of a lock hides no waiter, however much of it there is.
 func TestDataBetweenWaiters(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		s := w.session(w.Dial())
@@ -462,6 +466,7 @@ func bytesOfWaiters(ctx context.Context, c, other *client.Client, l *worldtest.L
 }
 
 func TestBytesGrowWithTheWaiters(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		l := new(worldtest.Link)

@@ -195,6 +195,7 @@ func TestSuccessorBelowTheSeenRevisionIsNotOffered(t *testing.T) {
 
 // The program knows only the address of n1, and has learned that of n3. n3 is recovered in a drill.
 func TestDrillIsNotOfferedWhileAnOldMemberAnswers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		w := newWorld(t, 3, nil, false)

@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	"kv/client/concurrency"
 	"kv/internal/test/must"
+	"kv/node/nodetest/testsched"
 	"kv/proto/fault"
 )
 
@@ -117,6 +118,7 @@ func TestUpdateDoesNotRepeatAnUnknownOutcome(t *testing.T) {
 
 // Each worker has a client of its own, and updates without a break until all have had their turns.
 func TestNoUpdateStarves(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		const workers, turns = 16, 2

@@ -1,3 +1,5 @@
+//go:build slow
+
 package mirror_test
 
 import (

@@ -4,10 +4,13 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestTypedArguments: what users of other tools type after kv works, or the answer shows the line that does.
 func TestTypedArguments(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr, _, _ := strings.Cut(sharedCluster(t), ",")
 	port := addr[strings.LastIndex(addr, ":"):]

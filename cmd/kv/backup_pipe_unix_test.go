@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -45,6 +46,7 @@ func (p pipeBackups) run(t *testing.T, line, want string) {
 }
 
 func TestAnswerStaysOutOfThePipeOfABackup(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	p := newPipeBackups(t)
 	for _, line := range []string{
@@ -68,6 +70,7 @@ func TestAnswerStaysOutOfThePipeOfABackup(t *testing.T) {
 }
 
 func TestAnswerOfABackupReachesEachOtherPlace(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	p := newPipeBackups(t)
 	for _, line := range []string{

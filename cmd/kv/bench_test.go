@@ -81,6 +81,7 @@ func TestBench(t *testing.T) {
 }
 
 func TestBenchMistakes(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for args, want := range map[string]struct {
 		code int

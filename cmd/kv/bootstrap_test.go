@@ -18,6 +18,7 @@ import (
 // TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by the system's
 // shell, as it is printed.
 func TestMistakenBootstrap(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, flags := range map[string][]string{"open": {"-bootstrap"}, "secured": {"-bootstrap", "-secure"}} {
 		t.Run(name, func(t *testing.T) {

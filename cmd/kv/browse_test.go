@@ -3,10 +3,13 @@ package main
 import (
 	"path/filepath"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestBrowseWithinGrants: tree, find and Tab show what a user may read, and list names it.
 func TestBrowseWithinGrants(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin := newAccount(t)
 	admin.bootstrap(t)

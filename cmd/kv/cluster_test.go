@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 	"kv/repl/check"
 	"kv/repl/load"
 )
@@ -74,6 +75,7 @@ func TestThreeNodes(t *testing.T) {
 
 // TestExitCodes: scripts tell by the exit code what became of a command.
 func TestExitCodes(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	leader := waitLeader(t, all...)
@@ -143,6 +145,7 @@ func TestAddAndRemoveNode(t *testing.T) {
 // TestMixedUpClusters: a node of one cluster comes back at the address of a member of another one. The
 // two do not take each other for theirs.
 func TestMixedUpClusters(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	b := newTrio(t)
 	cb := connect(t, b...)
@@ -182,6 +185,7 @@ func TestMixedUpClusters(t *testing.T) {
 
 // TestKilledLeaders: kill -9 of one leader after the other loses no confirmed write, and no read is old.
 func TestKilledLeaders(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	history := check.NewHistory(0)
@@ -222,6 +226,7 @@ func TestKilledLeaders(t *testing.T) {
 // TestPausedLeader: a leader that was stopped, as by the lid of a laptop, wakes up and still takes itself
 // for the leader. The reads that wait in its sockets are the first that it sees.
 func TestPausedLeader(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const key = "laptop"
 	all := newTrio(t)

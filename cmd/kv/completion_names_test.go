@@ -85,6 +85,7 @@ func (k *keyboard) keysFor(text, quote string) string {
 
 // TestRandomNames completes random names in each interactive shell, and pastes them as kv quotes them.
 func TestRandomNames(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	names := testsched.Size(t, 8, *namesCount)
 	for _, shell := range []string{"sh", "bash", "zsh", "fish", "kv"} {

@@ -15,6 +15,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"kv/node/nodetest/testsched"
 )
 
 const (
@@ -131,6 +133,7 @@ func ownership(t *testing.T, path string) string {
 
 // TestContainer runs a secured member in a container. Then root recovers a cluster from its volume.
 func TestContainer(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c, n1, n2 := newContainer(t), newMember(t, "n1"), newMember(t, "n2")
 	must(t, errors.Join(os.Mkdir(filepath.Join(c.volume, ".snapshot"), 0o555), os.Mkdir(filepath.Join(c.volume, "lost+found"), 0o700)))

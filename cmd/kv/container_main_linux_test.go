@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -67,6 +68,7 @@ func TestNodeWarnsInContainer(t *testing.T) {
 }
 
 func TestPlaygroundWarnsInContainer(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	playground := func(args ...string) *exec.Cmd {
 		return asProcessOne(t, kvCommand(t, nil, append([]string{"playground", "-nodes=1", "-free-ports"}, args...)...))

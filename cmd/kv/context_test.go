@@ -5,9 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 func TestContexts(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address, dead := sharedCluster(t), fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	a := newAccount(t).with("HOME=" + t.TempDir()) // which has the contexts on macOS
@@ -30,6 +33,7 @@ func TestContexts(t *testing.T) {
 }
 
 func TestTLSFlags(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin, other := newAccount(t), newAccount(t)
 	address, file := admin.bootstrap(t).address(), filepath.Join(t.TempDir(), "app.pem")

@@ -29,6 +29,7 @@ func readCredentials(t *testing.T, file string) *pki.Credentials {
 }
 
 func TestNewCredentialsFileNamesItsLastDay(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin := newAccount(t)
 	admin.bootstrap(t)

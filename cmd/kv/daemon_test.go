@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 )
 
 func TestOutputDropsWhatDoesNotFit(t *testing.T) {
@@ -59,6 +60,7 @@ func TestServiceLinks(t *testing.T) {
 
 // TestMembersStartInAnyOrder: n3 asks n2 before that is a member, and a wrong address does not stop it.
 func TestMembersStartInAnyOrder(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	n1, n2, n3 := newMember(t, "n1"), newMember(t, "n2"), newMember(t, "n3")
 	n2.start(t, n2.environment(), "-join", n1.address())
@@ -75,6 +77,7 @@ func TestMembersStartInAnyOrder(t *testing.T) {
 
 // TestSecuredJoinWithoutLeader: the member that is asked still takes a dead one for the leader.
 func TestSecuredJoinWithoutLeader(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin := newAccount(t)
 	n1, n2, n3 := admin.bootstrap(t), newMember(t, "n2"), newMember(t, "n3")

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestNodeOutlivesItsOutput: the output of a node is full from the start, then its reader ends, and its terminal
@@ -33,6 +35,7 @@ func TestNodeOutlivesItsOutput(t *testing.T) {
 
 // TestNohup: other commands end with their terminal, but not under nohup.
 func TestNohup(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	nohup, err := exec.LookPath("nohup")
 	if err != nil {

@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
 // This file tries the prompt with the pipes, terminals, locales and slides that people have.
 
 func TestPromptBeforeAPipe(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, redirection := range []string{"", "2>&1"} {
 		t.Run(redirection, func(t *testing.T) {
@@ -43,6 +45,7 @@ func TestPromptBeforeAPipe(t *testing.T) {
 }
 
 func TestPromptOnADumbTerminal(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	x := open(t, []string{"TERM=dumb"}, "playground", "-free-ports", "-heartbeat", "10s")
 	x.Wait(`^playground n1\[leader\] t2 3/3>$`)

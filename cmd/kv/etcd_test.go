@@ -26,6 +26,7 @@ import (
 	"kv/client/etcdtest"
 	"kv/cmd/kv/internal/target"
 	"kv/internal/dial"
+	"kv/node/nodetest/testsched"
 	"kv/node/playground"
 	"kv/repl"
 	"kv/repl/command"
@@ -277,6 +278,7 @@ func TestTLSOnEtcd(t *testing.T) {
 
 // etcdctl's variables do not keep a command from kv, and kv does not ignore its flags.
 func TestEtcdSettingsAndKV(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address := sharedCluster(t)
 	kv(t, []string{"ETCDCTL_CACERT=" + filepath.Join(t.TempDir(), "none"), "ETCDCTL_USER=root", "ETCDCTL_ENDPOINTS=127.0.0.1:1"},
@@ -305,6 +307,7 @@ func TestProbeForTLS(t *testing.T) {
 }
 
 func TestPasswordStaysSecret(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, flags := range []string{"--user root:secret", "-user=root:secret", "-user root -password secret", "--password=secret"} {
 		r := call(t, "", strings.Fields("127.0.0.1:2379 "+flags)...)
@@ -358,6 +361,7 @@ func TestLeasePagesOnEtcd(t *testing.T) {
 
 // The option for etcd costs no request on kv.
 func TestEtcdCostsNoRequest(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	var foreign atomic.Int64
 	c := dialEtcd(t, target.Split(sharedCluster(t)), client.WithDialOptions(grpc.WithChainUnaryInterceptor(

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 )
 
@@ -19,6 +20,7 @@ var sampleValues = strings.Fields(`1 2 10ms 20ms 1s 2s true false json csv auto 
 
 // TestNoFlagIsIgnored gives each flag of each command an empty value, and two different values.
 func TestNoFlagIsIgnored(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	mayBeEmpty := []string{
 		"node -audit-keys", "node -extra-hosts", "node -host", "node -token",

@@ -246,6 +246,7 @@ func TestEachHintHasARow(t *testing.T) {
 // TestAdviceIsFollowed makes each mistake, and pastes what kv advises into sh. The cluster that was meant must change
 // as it was meant to, and the default cluster must not even be asked.
 func TestAdviceIsFollowed(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	followAllAdvice(t, false)
 }
@@ -437,6 +438,7 @@ func (w *twoClusters) follow(t *testing.T, m mistake) (followed int64) {
 }
 
 func TestAdviceKeepsCredentials(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	n1 := newAccount(t).bootstrap(t)
 	w := &twoClusters{dir: n1.dir, env: append(newAccount(t).withKV(t), "B="+n1.address())}

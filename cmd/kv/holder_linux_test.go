@@ -45,6 +45,7 @@ func expectText(t *testing.T, shown, text string, want bool) {
 func killOf(x *ptytest.Terminal) string { return fmt.Sprintf("`kill %d`", x.Process.Pid) }
 
 func TestHolderIsNamed(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m, metrics := newMember(t, "n1"), fmt.Sprint("-metrics-addr=127.0.0.1:", freePort(t))
 	// A terminal that is a service itself passes these variables on.
@@ -85,6 +86,7 @@ func TestHolderIsNamed(t *testing.T) {
 
 // A node that Ctrl-Z has suspended handles SIGTERM only when it runs again.
 func TestHolderIsSuspended(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m := newMember(t, "n1")
 	old := inClosedWindow(t, kvCommand(t, m.environment(), "node", "-bootstrap"))
@@ -117,6 +119,7 @@ func TestHolderWhoseProgramIsDeleted(t *testing.T) {
 }
 
 func TestHolderHasTheSameHost(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m := newMember(t, "n1")
 	for _, host := range []string{"127.0.0.1", "127.0.0.2"} { // other tests look for free ports on the first
@@ -128,6 +131,7 @@ func TestHolderHasTheSameHost(t *testing.T) {
 }
 
 func TestHolderThatIsAServiceIsNotNamed(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m := newMember(t, "n1")
 	m.start(t, append(m.environment(), "INVOCATION_ID=1"), "-bootstrap")
@@ -140,6 +144,7 @@ func TestHolderThatIsAServiceIsNotNamed(t *testing.T) {
 }
 
 func TestHolderThatIsNoNodeGetsNoRemark(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"kv/internal/words"
+	"kv/node/nodetest/testsched"
 	"kv/repl/print"
 )
 
 // TestNothingIsIgnoredInSilence: kv does the work or refuses, and lines that only look like those stay silent.
 // No line needs a cluster behind a name that is taken for a host.
 func TestNothingIsIgnoredInSilence(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr, _, _ := strings.Cut(sharedCluster(t), ",")
 	dir := t.TempDir()
@@ -133,6 +135,7 @@ func TestHelpNamesAddr(t *testing.T) {
 }
 
 func TestJoinedOperator(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr := sharedCluster(t)
 	const refused = "compares nothing"

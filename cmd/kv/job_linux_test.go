@@ -31,6 +31,7 @@ func awaitEnd(t *testing.T, pid int) {
 }
 
 func TestLostLockEndsAllDescendants(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := dialEtcd(t, []string{sharedCluster(t)})
 	p := background(t, "lock", "job/lost", "-addr", sharedCluster(t), "-ttl", "1h", "-run", daemonJob+"wait")
@@ -44,6 +45,7 @@ func TestLostLockEndsAllDescendants(t *testing.T) {
 
 // After the program has exited, kv keeps the lock for the daemon, until a signal ends the wait.
 func TestSignalEndsTheWaitForLeftovers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := dialEtcd(t, []string{sharedCluster(t)})
 	const job = `(while kill -0 $$ 2>/dev/null; do sleep 0.02; done; ` + daemonJob + `) & exit 3`
@@ -81,6 +83,7 @@ func TestDaemonOutlivesPlayground(t *testing.T) {
 }
 
 func TestReplacedClusterEndsTheJob(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	n1 := newMember(t, "n1")
 	n1.start(t, n1.environment(), "-bootstrap")
@@ -94,6 +97,7 @@ func TestReplacedClusterEndsTheJob(t *testing.T) {
 }
 
 func TestLockWait(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := dialEtcd(t, []string{sharedCluster(t)})
 	lock := func(args ...string) result {
@@ -116,6 +120,7 @@ func TestLockWait(t *testing.T) {
 
 // TestOwnEtcdctlVariables: they stay as they are, and a kv in the program still finds the cluster of the lock.
 func TestOwnEtcdctlVariables(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me, file := newAccount(t).withKV(t), filepath.Join(t.TempDir(), "app.pem")
 	secured := me.bootstrap(t).address()
@@ -134,6 +139,7 @@ func TestOwnEtcdctlVariables(t *testing.T) {
 
 // After a job, Ctrl-Z stops kv together with its pager or editor, so the user's shell gets the terminal.
 func TestCtrlZAfterAJob(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "script.kv")
 	lines := "lock job/z -- true; lock job/z -- true; echo | sh -c 'echo $$ reads; read -r a </dev/tty'\n"

@@ -58,6 +58,7 @@ func countValues(ctx context.Context, c *client.Client) (map[string]int, error) 
 
 // In each round, one import replaces all values, and the leader is killed. The rounds differ in the moment of the kill.
 func TestNoReaderSeesAPartOfAChange(t *testing.T) {
+	testsched.Slow(t)
 	rounds := testsched.Size(t, 1, 20)
 	t.Parallel()
 	all := newTrio(t)
@@ -181,6 +182,7 @@ func (b *barrier) serve(client net.Conn) {
 
 // The revert pushes its own source out of the history, so the same line could not run again.
 func TestPrintedLineFinishesAKilledRevert(t *testing.T) {
+	testsched.Slow(t)
 	keys := testsched.Size(t, 3_000, 200_000)
 	t.Parallel()
 	n1 := newMember(t, "n1")

@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 func TestSuggestsAnotherMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	dead := fmt.Sprintf("127.0.0.1:%d", freePort(t))
 	call(t, "", "get", "a", "-addr", dead).expect(t, 1, "ask another member: -addr HOST:PORT")

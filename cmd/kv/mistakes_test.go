@@ -11,11 +11,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestNodeMistakes: the first line of the message names what is wrong and, as far as there is one, the
 // way out.
 func TestNodeMistakes(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -106,6 +109,7 @@ func TestDataDirectoryOfOthers(t *testing.T) {
 
 // TestJoinNothing: a join that cannot succeed ends with -join-timeout, whatever is at the address.
 func TestJoinNothing(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(web.Close)

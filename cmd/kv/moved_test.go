@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 )
 
 // withoutTemporaryFiles hides the files that a running node is about to rename. A copy would fail if it listed such a
@@ -37,6 +38,7 @@ func (m *member) endsAsCopyOf(t *testing.T, other *member) {
 }
 
 func TestCopiedDataDirectory(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	c := connect(t, all...)
@@ -53,6 +55,7 @@ func TestCopiedDataDirectory(t *testing.T) {
 
 // TestCopyOfPausedMember: a copy replaces an original that does not respond. Once that responds, it must not go on.
 func TestCopyOfPausedMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	paused := others(all, waitLeader(t, all...))[0]
@@ -133,6 +136,7 @@ func TestAllMembersMove(t *testing.T) {
 
 // TestSecondCluster: a member that lost its data is started with its first command, and creates another cluster.
 func TestSecondCluster(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	lost := all[0]

@@ -8,9 +8,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 func TestAdvisedInitWorks(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "kv.secret")
 	must(t, os.WriteFile(secret, []byte(call(t, "", "secret").out), 0o400))
@@ -39,6 +42,7 @@ func TestAdvisedInitWorks(t *testing.T) {
 }
 
 func TestUndoOfRestoreIntoNewCluster(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "keys.kv")
 	call(t, "", "repl", sharedCluster(t), "-c", "put undone/a 1; backup "+file+" undone/").expect(t, 0)

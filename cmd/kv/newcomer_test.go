@@ -54,6 +54,7 @@ func screenOf(t *testing.T, dir, line string) string {
 }
 
 func TestFirstScreensAreShort(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	dir := newClone(t)
 	for line, want := range map[string]string{
@@ -88,6 +89,7 @@ func TestShortHelpNamesRealFlags(t *testing.T) {
 }
 
 func TestScriptsOnATerminalGetNoFirstScreens(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	dir := newClone(t)
 	for _, line := range []string{
@@ -123,6 +125,7 @@ func TestGreetingsUnderGoRun(t *testing.T) {
 }
 
 func TestOnlyAPersonIsAskedUnderGoRun(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	dir, address := newClone(t), sharedCluster(t)
 	fill := func() { call(t, "", "repl", address, "-c", "put go-run/a 1; put go-run/b 2").expect(t, 0) }
@@ -191,6 +194,7 @@ func TestGoRunOf(t *testing.T) {
 }
 
 func TestAdviceWhileNoNodeRuns(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const restart = `repeat its command in the same folder.\nTo use another member, add -addr HOST:PORT.$`
 	for name, c := range map[string]struct{ line, want string }{

@@ -123,6 +123,7 @@ func TestLogOfAContainerHasOnlyTheAdvertisedAddress(t *testing.T) {
 }
 
 func TestPrintedCommandsWork(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, flags := range []string{"", "-secure -data-dir 'my data'"} {
 		t.Run(flags, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // awaitProbe waits until a probe at a port has a status and a text.
@@ -27,6 +29,7 @@ func awaitProbe(t *testing.T, port int, path string, status int, text string) {
 }
 
 func TestPeers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "kv.secret")
 	must(t, os.WriteFile(secret, []byte(call(t, "", "secret").out), 0o400))

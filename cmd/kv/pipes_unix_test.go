@@ -122,6 +122,7 @@ func newPipeCluster(t *testing.T) pipeCluster {
 }
 
 func TestPipeThatIsAlwaysServed(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c, app := newPipeCluster(t), newAccount(t).withKV(t)
 	pipe := func() string { return servePipe(t, c.pem, servedAlways).path }
@@ -255,6 +256,7 @@ func TestPipeIsReadOnceByEachCommand(t *testing.T) {
 
 // A shell that returns to a context must not use the key that the pipe gave before.
 func TestPipeIsReadAgainForSwitch(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := newPipeCluster(t)
 	for name, second := range map[string][][]byte{"empty": {nil}, "late": nil} {
@@ -322,6 +324,7 @@ func TestPipeTakesNoRenewal(t *testing.T) {
 }
 
 func TestPipedCredentials(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := newPipeCluster(t)
 	for _, way := range []string{"-credentials", "KV_CREDENTIALS"} {
@@ -412,6 +415,7 @@ func openForPaste(t *testing.T, cmd *exec.Cmd) *ptytest.Terminal {
 }
 
 func TestPipeOnTerminalLeavesThePromptAlone(t *testing.T) {
+	testsched.Slow(t)
 	if runtime.GOOS == "darwin" {
 		t.Skip("on macOS, opening /dev/stdin duplicates the descriptor, so the prompt shares its blocking mode")
 	}
@@ -449,6 +453,7 @@ func TestPipeOfShellRecovers(t *testing.T) {
 }
 
 func TestPipeGivesFilesInTurn(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := newPipeCluster(t)
 	credentials := readCredentials(t, c.file)
@@ -475,6 +480,7 @@ func TestPipeGivesFilesInTurn(t *testing.T) {
 }
 
 func TestPipeWaitEndsWithSignal(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := pipeCluster{address: newMember(t, "n1").address()}
 	for _, line := range []string{
@@ -505,6 +511,7 @@ func TestPipeDoesNotHoldUpTab(t *testing.T) { // not parallel: it sets completio
 }
 
 func TestPipedKeyIsNoInput(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := newPipeCluster(t)
 	command := func(line string) *exec.Cmd {
@@ -549,6 +556,7 @@ func TestPipedKeyIsNoInput(t *testing.T) {
 }
 
 func TestPipeIsEmptyForChild(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c := newPipeCluster(t)
 	line := c.words("lock l -addr ADDR -credentials PIPE -run env;kv_get_apple", substituted)

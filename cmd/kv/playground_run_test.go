@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // The damage of a lie reaches another process through the events of the nodes.
@@ -24,6 +26,7 @@ func TestRunAcceptsLies(t *testing.T) {
 }
 
 func TestServe(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	p := startCommand(t, kvCommand(t, nil, "playground", "-serve", "-nodes", "1"))
 	waitFor(t, "the variables", func() (bool, any) { return strings.Contains(p.text(), "KV_PLAYGROUND="), p.text() })
@@ -66,6 +69,7 @@ func TestServeOverridesEtcdctl(t *testing.T) {
 }
 
 func TestRunUnderChaos(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	line := `until [ -n "$(kv faults -all)" ]; do sleep 0.2; done`
 	if runtime.GOOS == "windows" {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // expectEmpty waits until a directory is empty.
@@ -20,6 +22,7 @@ func expectEmpty(t *testing.T, dir string) {
 }
 
 func TestRunReportsAFailure(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	tmp := t.TempDir()
 	env := []string{"TMPDIR=" + tmp, "KV_PLAYGROUND=stale", "KV_CREDENTIALS=/none"}

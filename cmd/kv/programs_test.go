@@ -45,7 +45,11 @@ func queueOf(t *testing.T, c *client.Client, name string, n int) (keys []client.
 	return keys
 }
 
-func TestLock(t *testing.T) { t.Parallel(); testLock(t, sharedCluster(t)) }
+func TestLock(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	testLock(t, sharedCluster(t))
+}
 
 func TestLockOnEtcd(t *testing.T) { t.Parallel(); testLock(t, etcdtest.Start(t, 1, nil).Addresses[0]) }
 
@@ -131,9 +135,17 @@ func TestLockWithoutRenewal(t *testing.T) {
 	p.ends(t, 1, "not renewed in time")
 }
 
-func TestWatchRuns(t *testing.T) { t.Parallel(); testWatchRuns(t, sharedCluster(t)) }
+func TestWatchRuns(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	testWatchRuns(t, sharedCluster(t))
+}
 
-func TestWatchState(t *testing.T) { t.Parallel(); testWatchState(t, sharedCluster(t)) }
+func TestWatchState(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	testWatchState(t, sharedCluster(t))
+}
 
 func TestWatchStateOnEtcd(t *testing.T) {
 	t.Parallel()
@@ -171,6 +183,7 @@ func testWatchState(t *testing.T, address string) {
 
 // The manual's line for a proxy runs as it is written, with a systemctl that prints what the proxy would read.
 func TestWatchStateLineOfTheManual(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	if _, err := exec.LookPath("jq"); err != nil {
 		t.Skip("the line needs jq")
@@ -280,6 +293,7 @@ func TestProgramsInherit(t *testing.T) {
 }
 
 func TestLogoutAsks(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me := newAccount(t)
 	address := me.bootstrap(t).address()

@@ -5,9 +5,12 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 func TestQuestionNamesItsCluster(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address, _, _ := strings.Cut(sharedCluster(t), ",")
 	call(t, "", "repl", address, "-c", "put asked/a 1; put asked/b 2").expect(t, 0)

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestRecover: two of three voters are lost for good.
 func TestRecover(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	c := connect(t, all...)
@@ -62,6 +65,7 @@ func TestRecover(t *testing.T) {
 
 // An operator whose disk is full has emptied the folder log of a secured cluster's only member.
 func TestRecoverWhatIsLeft(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin := newAccount(t)
 	n1 := admin.bootstrap(t)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // This file tests with real processes that a command reaches the cluster that its user has named. The table of all
@@ -13,6 +15,7 @@ import (
 
 // TestOpenNodeAtTheAddressOfALogin: another configuration directory stands for another user.
 func TestOpenNodeAtTheAddressOfALogin(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me, stranger := newAccount(t), newAccount(t)
 	secured := me.bootstrap(t)
@@ -52,6 +55,7 @@ func TestOwnPlaygroundBesideASecret(t *testing.T) {
 }
 
 func TestRestoredClusterBesideTheOriginal(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me, dir := newAccount(t), t.TempDir()
 	secret, full := filepath.Join(dir, "kv.secret"), filepath.Join(dir, "full.kv")
@@ -81,6 +85,7 @@ func TestRestoredClusterBesideTheOriginal(t *testing.T) {
 
 // TestFirstContextBesideALogin: whoever adds a context may mean either cluster for the next command.
 func TestFirstContextBesideALogin(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me := newAccount(t)
 	secured := me.bootstrap(t)

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // secretText matches a token, a private key, a file of `kv secret`, the link to a page, and the value that the test
@@ -80,6 +82,7 @@ eval "$(grep '^  kv token' n4.log)" >service.token
 `
 
 func TestNoSecretReachesOthers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	env := newAccount(t).withKV(t)
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {

@@ -13,6 +13,7 @@ import (
 
 	"kv/internal/pki"
 	"kv/node/auth"
+	"kv/node/nodetest/testsched"
 	"kv/repl/print"
 	"kv/repl/shelltest/ptytest"
 )
@@ -118,6 +119,7 @@ func TestSecuredCluster(t *testing.T) {
 }
 
 func TestUserCommands(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin := newAccount(t)
 	n1 := admin.bootstrap(t)
@@ -153,6 +155,7 @@ func TestUserCommands(t *testing.T) {
 }
 
 func TestSeveralLogins(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me := newAccount(t)
 	first := me.bootstrap(t)
@@ -178,6 +181,7 @@ func TestSeveralLogins(t *testing.T) {
 
 // The test has the node's port at first, and hangs up on the handshake by which kv looks for a login.
 func TestCommandBeforeItsNodeUsesTheLogin(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me := newAccount(t)
 	n1 := me.bootstrap(t)

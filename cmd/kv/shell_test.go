@@ -24,6 +24,7 @@ func write(t testing.TB, name, text string) string {
 }
 
 func TestScripts(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr := sharedCluster(t)
 	file := write(t, "script.kv", "# a script\nput file/a 'two words'\nget file/a\n")
@@ -129,6 +130,7 @@ func TestOddArguments(t *testing.T) {
 }
 
 func TestFileBeyondItsLimit(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr, file := sharedCluster(t), filepath.Join(t.TempDir(), "large")
 	must(t, os.WriteFile(file, []byte(strings.Repeat("x", 16<<20+1)), 0o600))
@@ -174,6 +176,7 @@ func TestHelp(t *testing.T) {
 
 // TestWriteWithoutMajority in package repl has the write, whose outcome depends on time.
 func TestWithoutMajority(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c, err := playground.Open(t.Context(), playground.Config{FreePorts: true})
 	must(t, err)
@@ -243,6 +246,7 @@ func TestPlaygroundConversation(t *testing.T) {
 // TestPlaygroundScripts: the first line of a script says which playground it needs, and makes it a
 // program. Flags that are typed count more.
 func TestPlaygroundScripts(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	file := write(t, "story.kv", "#!/usr/bin/env -S kv playground -nodes 5 -free-ports -f\n# Once upon a time.\nput a $1\n\nexpect get a == 1\nexpect nodes matches ^n5\n")
 	r := call(t, "", "playground", "-echo", "always", "-f", file, "1")
@@ -295,6 +299,7 @@ func TestPlaygroundFlags(t *testing.T) {
 
 // TestChaos runs on playgrounds of all sizes. More of it is in repl/builtin/chaos and .ci/chaos.
 func TestChaos(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, nodes := range testsched.Size(t, []string{"1", "5"}, []string{"1", "5", "9"}) {
 		t.Run(nodes, func(t *testing.T) { // one after the other: together they are 15 nodes

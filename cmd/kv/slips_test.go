@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"kv/node/nodetest/testsched"
 )
 
 // harmless fails the test if a command has advised giving up data.
@@ -42,6 +44,7 @@ func httpGet(t *testing.T, address, path string) (int, string) {
 }
 
 func TestWrongAddresses(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
 	n1.start(t, n1.environment(), "-bootstrap")
@@ -69,6 +72,7 @@ func TestWrongAddresses(t *testing.T) {
 
 // TestAdviceNamesTheSlip: each message has the way on, once.
 func TestAdviceNamesTheSlip(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	waiting := newMember(t, "n1")
 	waiting.start(t, waiting.environment())

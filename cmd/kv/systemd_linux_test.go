@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"kv/node/nodetest/testsched"
 )
 
 // notices stands in for the socket at which systemd waits for READY=1. .ci/systemd tries the real one.
@@ -126,6 +128,7 @@ func newJournal(t *testing.T) (file *os.File, variable string) {
 }
 
 func TestPrioritiesInTheJournal(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address, twice := sharedCluster(t), filepath.Join(t.TempDir(), "twice.env")
 	must(t, os.WriteFile(twice, []byte("A=1\nA=2\n"), 0o600))
@@ -167,6 +170,7 @@ func TestPrioritiesInTheJournal(t *testing.T) {
 }
 
 func TestRefusedDirectoryNamesTheUser(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	c, address := newContainer(t), strings.Split(sharedCluster(t), ",")[0]
 	c.addToImage(t, fstest.MapFS{"srv": {Mode: os.ModeDir}})

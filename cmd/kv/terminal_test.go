@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -102,6 +103,7 @@ func TestClosedTerminal(t *testing.T) {
 
 // TestEditAsSingleCommand: the editor gets the terminal and a .json file, and a text that is not stored is kept.
 func TestEditAsSingleCommand(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr, dir := sharedCluster(t), t.TempDir()
 	call(t, "", "put", "edited", `{"on":false}`, "-addr", addr).expect(t, 0)
@@ -149,6 +151,7 @@ func TestEditAgain(t *testing.T) {
 }
 
 func TestColors(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr := sharedCluster(t)
 	for name, c := range map[string]struct {

@@ -11,11 +11,13 @@ import (
 
 	"golang.org/x/term"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
 // TestSignals: a signal ends the shell while a line is being typed, and the terminal is as it was before.
 func TestSignals(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr := sharedCluster(t)
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {

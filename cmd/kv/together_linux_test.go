@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -43,6 +44,7 @@ func typePlayground(t *testing.T, dir string) *ptytest.Terminal {
 }
 
 func TestNodeBesideAPlayground(t *testing.T) {
+	testsched.Slow(t)
 	inOwnNetwork(t, func() {
 		dir := t.TempDir()
 		shows := func(line, want string) {
@@ -72,6 +74,7 @@ func TestNodeBesideAPlayground(t *testing.T) {
 }
 
 func TestPlaygroundBesideANode(t *testing.T) {
+	testsched.Slow(t)
 	inOwnNetwork(t, func() {
 		dir := t.TempDir()
 		typeNode(t, dir, "KV_PORT=8081 RAFT_PORT=9091 kv node -bootstrap").Wait(`has created`)
@@ -87,6 +90,7 @@ func TestPlaygroundBesideANode(t *testing.T) {
 
 // The playground's greeting names the address of n1, which the README kills.
 func TestAddressOfAKilledNodeLeadsToALivingOne(t *testing.T) {
+	testsched.Slow(t)
 	inOwnNetwork(t, func() {
 		dir := t.TempDir()
 		playground := typePlayground(t, dir)
@@ -113,6 +117,7 @@ func TestAddressOfAKilledNodeLeadsToALivingOne(t *testing.T) {
 
 // kv gives this advice only while no other kv has one of the usual ports.
 func TestAdviceToStartTheFirstNode(t *testing.T) {
+	testsched.Slow(t)
 	inOwnNetwork(t, func() {
 		const start = `(?s)\n  ./kv node -bootstrap\n  ./kv playground\n.*To use another member`
 		dir, afterCommand := newClone(t), regexp.MustCompile(start+", add -addr HOST:PORT.$")

@@ -93,6 +93,7 @@ func TestHealthNamesGivenUpMember(t *testing.T) {
 // A client writes to a node with a mistaken -bootstrap while that node checks its -join. Either the node exits and no
 // write was confirmed, or it goes on and says how to save its keys.
 func TestWriteWhileJoinIsChecked(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	other := sharedCluster(t)
 	for range testsched.Size(t, 2, 60) {

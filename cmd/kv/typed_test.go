@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -48,6 +49,7 @@ func bashWithKV(t *testing.T, address string) (x *ptytest.Terminal, run func(lin
 
 // TestTypedCommandsAsk: a command that destroys much asks the person who typed it.
 func TestTypedCommandsAsk(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address := sharedCluster(t)
 	repl := func(lines string) result { return call(t, "", "repl", address, "-c", lines) }
@@ -79,6 +81,7 @@ func TestTypedCommandsAsk(t *testing.T) {
 
 // TestScriptsDoNotAsk: on the same terminal, nothing else waits for an answer.
 func TestScriptsDoNotAsk(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address := sharedCluster(t)
 	const line = "kv delete scripted/ -prefix"

@@ -4,11 +4,14 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // A typed single command says for whom it is waiting, but not while its program has the terminal. In a pipe it
 // prints the error of the client.
 func TestSingleCommandWaits(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	trio := newTrio(t)
 	leader := waitLeader(t, trio...)
@@ -40,6 +43,7 @@ func TestSingleCommandWaits(t *testing.T) {
 
 // A watch in the background does not follow the shell to another cluster.
 func TestWatchEndsWithItsCluster(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	other := newMember(t, "other")
 	other.start(t, other.environment(), "-bootstrap")

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -42,6 +43,7 @@ func expectWaitingLine(t *testing.T, address, members string) {
 
 // What another program prints during a wait stays on the screen.
 func TestWaitingLineSparesOtherOutput(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, start := range map[string]string{"single": "kv ", "prompt": "kv repl\r"} {
 		t.Run(name, func(t *testing.T) {
@@ -66,6 +68,7 @@ func TestWaitingLineSparesOtherOutput(t *testing.T) {
 
 // After Ctrl-Z and bg, the row of the cursor belongs to the shell.
 func TestNoWaitingLineInTheBackground(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	address := sharedCluster(t)
 	call(t, "", "put", "suspended", "no", "-addr", address).expect(t, 0)

@@ -51,6 +51,7 @@ func writeUntil(stop context.Context, t *testing.T, cl *client.Client, user stri
 }
 
 func TestVersionsHaveTheirAuthorsAndTimesOnEachMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, nil)

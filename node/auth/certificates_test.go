@@ -105,6 +105,7 @@ func TestValidity(t *testing.T) {
 }
 
 func TestExternalCA(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		issue := testcluster.NewCA(time.Hour).Issue

@@ -106,6 +106,7 @@ func around(method string, f func(ctx context.Context, reply any, call func() er
 }
 
 func TestLoginKeepsGivenAddressesAndDropsFormerMembers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, nil)
@@ -206,6 +207,7 @@ func TestClientLeavesAFileAloneThatIsBeingWritten(t *testing.T) {
 }
 
 func TestRefusedClientUsesItsNewKeyAtAllMembers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, ctx := newCluster(t, nil), t.Context()

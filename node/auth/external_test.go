@@ -53,6 +53,7 @@ func TestSharedCertificate(t *testing.T) {
 }
 
 func TestSharedCertificateWithPeers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, secretFile := &cluster{t: t}, testcluster.WriteSecretWithoutCA(t.TempDir())

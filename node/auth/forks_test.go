@@ -16,6 +16,7 @@ import (
 // A removed member keeps the CA, its key and its admission. With them it claims that the log of each member has forked,
 // and that their cluster was replaced.
 func TestRemovedMemberStopsNobody(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, nil)

@@ -24,6 +24,7 @@ var (
 // Clients begin with the address of the only member, and are never restarted. They outlive all members that they began
 // with, and their own certificates. `make life` runs many seeds.
 func TestClientsOutliveAllMembers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for seed := *lifeSeed; seed < *lifeSeed+*lifeRuns; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

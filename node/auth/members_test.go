@@ -142,6 +142,7 @@ func TestRaftPort(t *testing.T) {
 }
 
 func TestMembershipChangesWhileDown(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, nil)
@@ -170,6 +171,7 @@ func TestMembershipChangesWhileDown(t *testing.T) {
 
 // After a restart, members have the state of their snapshots until a new leader commits an entry.
 func TestRemovalsSurviveRestart(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		var blocked atomic.Bool // elections succeed, but nothing is committed

@@ -17,6 +17,7 @@ import (
 const listMembers = kvv1.Cluster_Members_FullMethodName
 
 func TestOnlyAClientInUseAsksForNewMembers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, ctx := &cluster{t: t}, t.Context()
@@ -59,6 +60,7 @@ func TestOnlyAClientInUseAsksForNewMembers(t *testing.T) {
 }
 
 func TestRefreshTakesOnlyTheListOfTheLeader(t *testing.T) {
+	testsched.Slow(t)
 	for name, spoil := range map[string]func(*kvv1.MembersResponse) error{
 		"no answer":       func(*kvv1.MembersResponse) error { return kverr.ErrLostConnection },
 		"a follower":      func(m *kvv1.MembersResponse) error { m.FromLeader = false; return nil },
@@ -95,6 +97,7 @@ func TestRefreshTakesOnlyTheListOfTheLeader(t *testing.T) {
 }
 
 func TestClientThatGetsOnlyConflictsLearnsNewMembers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := &cluster{t: t}

@@ -73,6 +73,7 @@ func (m *member) proving(t *testing.T, secretFile string) conn {
 }
 
 func TestOnlyTheSecretAdmits(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, old := &cluster{t: t}, testcluster.WriteSecret(t.TempDir())
@@ -182,6 +183,7 @@ func TestHandshakeWhileMemberStarts(t *testing.T) {
 
 // A member that is silent may only be cut off.
 func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, file := &cluster{t: t}, testcluster.WriteSecret(t.TempDir())
@@ -200,6 +202,7 @@ func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
 
 // A gRPC server sends its settings as soon as it has accepted a connection.
 func TestSecretDoesNotOpenTheRaftPort(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, file := &cluster{t: t}, testcluster.WriteSecret(t.TempDir())

@@ -41,6 +41,7 @@ func impostor(t *testing.T, own *pki.Credentials) (address string, calls *atomic
 }
 
 func TestTokens(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, nil)

@@ -285,6 +285,7 @@ func (l *logBuffer) await(t *testing.T, text string) {
 
 // The large answers of a connection wait for each other, so a client that does not read leaves memory for others.
 func TestLargeAnswersTakeTurns(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s, _, address := serve(t, Limits{})

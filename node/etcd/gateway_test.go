@@ -76,6 +76,7 @@ func TestGateway(t *testing.T) {
 
 // HTTP clients open connections before they need them. The handshake would time out after 10 s.
 func TestSilentConnectionDoesNotDelayStop(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	cluster := newCluster(t, 1)
 	defer must(net.Dial("tcp", cluster.Addresses()[0])).Close()

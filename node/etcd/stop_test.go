@@ -18,6 +18,7 @@ import (
 
 // etcd's clients spread their writes over all members, and never repeat one. None may fail when a member is stopped.
 func TestStopFailsNoWrite(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for role, name := range map[string]string{"leader": "n1", "follower": "n2"} {
 		t.Run(role, func(t *testing.T) {

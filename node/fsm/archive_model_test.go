@@ -364,6 +364,7 @@ func (g *archiveRig) check(m *Machine) {
 
 // TestArchiveAgainstModel begins at cluster version 5, which rises at random steps.
 func TestArchiveAgainstModel(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	counts := make(map[string]int)
 	for seed := range uint64(testsched.Size(t, 10, 100)) {

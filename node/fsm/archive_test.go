@@ -225,6 +225,7 @@ func TestWhatOutlastsBusyKeys(t *testing.T) {
 
 // If the losses are merged to prefixes, they still cover each folder that has lost a change.
 func TestManyLossesHideNone(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m, padding := atVersion(t, kvv1.Version7), strings.Repeat("_", maxFolderBytes-20)
 	key := func(i int) string { return fmt.Sprint("busy/", i, padding, "/k") }

@@ -108,7 +108,10 @@ func reframed(t testing.TB, records [][]byte) []byte {
 
 // A bit that flips before the checksum is computed, as in bad memory, may lead to another state,
 // but never to an invalid one. The same is true of records that are missing, repeated or swapped.
-func TestInvalidRecordsWithValidChecksums(t *testing.T) { testInvalidRecords(t, sampleStride) }
+func TestInvalidRecordsWithValidChecksums(t *testing.T) {
+	testsched.Slow(t)
+	testInvalidRecords(t, sampleStride)
+}
 
 func TestInvalidRecordsWithValidChecksumsAtEachByte(t *testing.T) {
 	testsched.Long(t)

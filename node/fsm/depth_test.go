@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/wire"
 )
@@ -28,6 +29,7 @@ func deepTxn(outer ...uint64) (data []byte) {
 }
 
 func TestDeepNestingIsNotDecoded(t *testing.T) {
+	testsched.Slow(t)
 	decode := func(data []byte, m any) error {
 		return wire.ServerCodec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(data)}, m)
 	}
@@ -47,6 +49,7 @@ func TestDeepNestingIsNotDecoded(t *testing.T) {
 
 // An entry that cannot be decoded would stop every member.
 func TestDeepNestingIsNotAppended(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	req := new(kvv1.TxnRequest)
 	for depth := range 600 {

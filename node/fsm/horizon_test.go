@@ -176,6 +176,7 @@ func (g *horizonRig) checkHistory(key string, horizon uint64) {
 // A user sees exactly those versions of a key that existed at the grant and at the last compaction, or later. The
 // cluster begins at version 6, whose grants have the whole past.
 func TestHorizon(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for seed := range uint64(testsched.Size(t, 30, 1000)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -214,6 +215,7 @@ func TestErrorsSurviveASnapshot(t *testing.T) {
 
 // The quota bounds the memory of small keys, large keys and leases alike.
 func TestQuotaBoundsMemory(t *testing.T) {
+	testsched.Slow(t)
 	const quota = 8 << 20
 	key := func(i int) []byte { return strconv.AppendInt(nil, int64(i), 36) }
 	for name, next := range map[string]func(i int) *kvv1.Command{
@@ -245,6 +247,7 @@ func TestQuotaBoundsMemory(t *testing.T) {
 
 // Versions in the history count as keys do, so that its limit bounds the memory, too.
 func TestHistorySizeBoundsMemory(t *testing.T) {
+	testsched.Slow(t)
 	m := New(Options{})
 	before := heapBytes()
 	for i := range 100_000 {

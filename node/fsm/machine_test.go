@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -168,6 +169,7 @@ func TestUnknownEntryStopsTheMachine(t *testing.T) {
 
 // A command above the size limit fails, and does not stop the machine.
 func TestTooLarge(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	m := New(Options{})
 	fits := make([]byte, MaxItemBytes-1)

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -234,6 +235,7 @@ func (r *rig) compactTo(t *rapid.T) {
 // TestManyAgainstModel is TestAgainstModel with more keys and changes, and fewer
 // kinds of commands.
 func TestManyAgainstModel(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		r := newRig()

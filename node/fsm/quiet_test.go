@@ -162,6 +162,7 @@ func (s *randomStore) check(round int, expired uint64) (wasTried bool) {
 
 // While the quiet folders fit, none of them loses a change, whatever it is called and whatever it was before.
 func TestQuietFoldersKeepEverything(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	sizes := slices.Repeat([]int{512 << 10, 1 << 20}, testsched.Size(t, 10, 50))
 	if testsched.IsLong() {
@@ -203,6 +204,7 @@ func TestQuietFoldersKeepEverything(t *testing.T) {
 
 // The default limits hold 40 MiB of quiet folders, also beside a busy folder.
 func TestPromisedSizeFits(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, sizes := range map[string][]int{
 		"small keys": {250}, "keys of 1 KiB": {1024}, "a large and a small key": {774, 250},
@@ -237,6 +239,7 @@ func TestPromisedSizeFits(t *testing.T) {
 
 // However many folders there are, and however they are called, the archive loses little more than it must.
 func TestFullArchiveWastesNoRoom(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const room = 1000 // changes
 	for seed := range uint64(testsched.Size(t, 30, 300)) {

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/wire"
 )
@@ -121,6 +122,7 @@ func TestCheckpointOfALease(t *testing.T) {
 
 // A list at an earlier revision passes over all deleted keys, even if it finds none.
 func TestDeletedKeysCountAsWork(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const keys, lists = 20_000, 260
 	m := atVersion(t, kvv1.Version3)

@@ -64,6 +64,7 @@ func checkTraits(t *testing.T, first uint64, cases int) {
 
 // Logs that Raft has led to are neither refused nor warned of.
 func TestModelLogsAreAccepted(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	first, cases := firstModelSeed(t), testsched.Size(t, 3000, 50_000)
 	for seed := first; seed < first+uint64(cases); seed++ {
@@ -78,6 +79,7 @@ func TestModelLogsAreAccepted(t *testing.T) {
 
 // Real nodes start on the logs of the model, vote as the model does, and keep what it has committed.
 func TestModelAgreesWithNodes(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	first, cases := firstModelSeed(t), testsched.Size(t, 8, 500)
 	if testsched.IsLong() {

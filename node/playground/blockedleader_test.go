@@ -209,6 +209,7 @@ func TestFirewallFollowsTheLeader(t *testing.T) {
 }
 
 func TestLeaderStaysDespiteBlocks(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	lasting := func(pattern string) func(*testing.T, *Cluster) {
 		return func(_ *testing.T, c *Cluster) { block(c, pattern) }

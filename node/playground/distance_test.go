@@ -16,6 +16,7 @@ import (
 
 // Between members that are far apart, appends overlap. The pipeline survives the loss of a follower and of its leader.
 func TestAppendsOverlap(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)

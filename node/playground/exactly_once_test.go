@@ -18,6 +18,7 @@ import (
 // While leaders are killed, every increment and every unconditional put is applied once. The version
 // of a key shows a put that was applied twice. It runs in real time, where its load is cheaper.
 func TestExactlyOnceWithLeaderKills(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	writesPerKind := testsched.Size[int64](t, 400, 10_000) // at least
 	seed := rand.Uint64()

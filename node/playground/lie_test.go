@@ -87,6 +87,7 @@ func TestLyingDiskLosesConfirmedWrite(t *testing.T) {
 
 // TestLyingDiskAcrossFiles: new segments and snapshots are undone by a power cut, and kept after Heal.
 func TestLyingDiskAcrossFiles(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, healed := range []bool{false, true} {
 		testsched.Virtual(t, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 // A leader may accept larger values than the other members, for example during a restart with new
 // limits. They replicate its log all the same.
 func TestReplicateAboveOwnLimits(t *testing.T) {
+	testsched.Slow(t)
 	if testing.Short() {
 		t.Skip("the race detector takes long for 15 MB")
 	}

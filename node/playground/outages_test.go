@@ -212,6 +212,7 @@ func snapshotting(cfg *node.Config) {
 }
 
 func TestSnapshotToLaggingAndNewNodes(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, 3, snapshotting)

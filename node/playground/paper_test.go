@@ -96,6 +96,7 @@ func (h holding) entries(from, to string) faultnet.Message {
 }
 
 func TestPaperElection(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, old, rest, term, last := quiet(t, 5)

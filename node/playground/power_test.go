@@ -37,6 +37,7 @@ func killAll(t *testing.T, c *Cluster) {
 
 // Acknowledged writes survive repeated power cuts of all nodes.
 func TestPowerCutOfAllNodes(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, 3, snapshotting)
@@ -218,6 +219,7 @@ func TestPowerCutAfterFirstStart(t *testing.T) {
 
 // A follower starts after a power cut at any moment.
 func TestPowerCutsOfFollower(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, 3, snapshotting)

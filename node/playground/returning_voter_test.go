@@ -12,6 +12,7 @@ import (
 
 // n2 waits for the vote of n3, whose disk hangs. Then n1 returns, and n1 and n2 are a healthy majority.
 func TestReturningVoterEndsASlowRound(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, tt := range map[string]struct{ killed, longerLog bool }{
 		"after a crash":     {killed: true},
@@ -69,6 +70,7 @@ func TestRefusingVoterEndsASlowRound(t *testing.T) {
 
 // n2 and n3 are candidates of the same term, and each of them could win with the vote of n1, whose disk hangs.
 func TestSplitVoteEndsASlowRound(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		isCut bool // n2 and n3 refuse each other only after their first requests have failed
@@ -103,6 +105,7 @@ func TestSplitVoteEndsASlowRound(t *testing.T) {
 // n1 has the longest log, but reaches only n2, so it cannot win and refuses n2 in every round. n2 needs the votes of n3
 // and n4, which take longer than a round lasts after a refusal.
 func TestRefusingVoterDoesNotEndEveryRound(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, _ := clusterLedByN1(t, 5)

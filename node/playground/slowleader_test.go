@@ -215,6 +215,7 @@ func TestNoTransferThatNeedsTheSlowVote(t *testing.T) {
 
 // A transfer waits for the slow disk, so the handover may overtake it. The operator still gets the chosen leader.
 func TestHandoverOvertakesTransfer(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, target := range []string{"n2", "n3"} { // the handover goes to n2
 		t.Run(target, func(t *testing.T) {
@@ -256,6 +257,7 @@ func TestRemoveSlowLeader(t *testing.T) {
 
 // Pairs of slow syncs with a quick one between them cause no handover, however many they are.
 func TestOccasionalSlowSyncs(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, term := clusterLedByN1(t, 3)

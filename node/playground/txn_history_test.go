@@ -13,6 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 )
 
 // storeKeys are few, so that the operations of the clients conflict.
@@ -142,6 +143,7 @@ func (h *history) work(ctx context.Context, cl *client.Client, id int, rnd *rand
 // Puts, gets, deletes, compare-and-set and transactions over several keys are
 // linearizable through kills of the leader.
 func TestTransactionsAreLinearizable(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)

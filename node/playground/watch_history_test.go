@@ -66,6 +66,7 @@ func follow(ctx context.Context, t *testing.T, cl *client.Client, r client.Range
 // Every watch, on any member, receives exactly the committed changes of its range in order, while
 // members are killed.
 func TestWatchesWithKills(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	rounds := testsched.Size(t, 2, 4)
 	testsched.Virtual(t, func(t *testing.T) {

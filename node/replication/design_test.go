@@ -7,10 +7,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // Each workaround in DESIGN.md names a file and tests that exist, and each test of the library alone is named.
 func TestTableOfWorkarounds(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	files, tests := make(map[string]bool), make(map[string]bool)
 	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)|^\t\{"(\w+)", \d`)

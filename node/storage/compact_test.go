@@ -70,6 +70,7 @@ type appended struct{ first, tryFirst, last, tryLast uint64 }
 
 // TestPowerFailureDuringCompaction lets the power fail at every point of it.
 func TestPowerFailureDuringCompaction(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	entries := testsched.Size[uint64](t, 20, 60)
 	seed := rand.Uint64()

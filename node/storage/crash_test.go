@@ -148,6 +148,7 @@ func span(logs []*raft.Log) string {
 // TestPowerFailureAnywhere lets the power fail at every point of random
 // histories with kills, and again at every point of the recovery.
 func TestPowerFailureAnywhere(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	failPowerAnywhere(t, 1)
 }

@@ -43,6 +43,7 @@ func TestEveryFlippedBit(t *testing.T) {
 }
 
 func TestSomeFlippedBits(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	flipBits(t, 37)
 }

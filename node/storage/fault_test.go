@@ -11,10 +11,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestFirstFailureIsFatal lets the n-th operation on the disk fail, for each n.
 func TestFirstFailureIsFatal(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, op := range []OpKind{Write, Sync, Create, Rename, Remove} {
 		for n := int32(1); n < 40; n++ {

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 func openDir(t *testing.T, path string) *Dir {
@@ -42,6 +44,7 @@ func TestIdentityIsKept(t *testing.T) {
 }
 
 func TestEveryFlippedBitOfTheIdentity(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	d := openDir(t, t.TempDir())
 	if err := d.SaveIdentity(someone); err != nil {

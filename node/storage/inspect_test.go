@@ -3,10 +3,13 @@ package storage
 import (
 	"sync"
 	"testing"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestInspectTakesNoLock: Inspect sees whether a directory is open, and never keeps anybody from opening it.
 func TestInspectTakesNoLock(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	path := t.TempDir()
 	expectInUse := func(want bool) {

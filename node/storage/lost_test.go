@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/internal/test/must"
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -152,6 +153,7 @@ func TestWhatIsLeftOfALog(t *testing.T) {
 
 // A program copies the files of a running member one by one, in any order. So each file is of another moment.
 func TestCopyOfARunningMemberCanBeRecovered(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	d, s := newMember(t, 1)
 	var moments []map[string][]byte

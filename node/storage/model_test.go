@@ -9,10 +9,13 @@ import (
 
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
+
+	"kv/node/nodetest/testsched"
 )
 
 // TestLogLikeASlice drives a log and a plain slice with the same operations.
 func TestLogLikeASlice(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		dir, err := os.MkdirTemp("", "storage")

@@ -147,6 +147,7 @@ func TestVoteAndTermAreOneRecord(t *testing.T) {
 
 // TestEveryFlippedBitOfTheVote: each slot repairs the other.
 func TestEveryFlippedBitOfTheVote(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	stride := testsched.Size(t, 7, 1)
 	path := filepath.Join(t.TempDir(), "vote")

@@ -57,6 +57,7 @@ func plainly(r io.Reader) io.Reader { return r }
 
 // A large snapshot arrives complete, also from a reader that returns its last bytes together with io.EOF.
 func TestLargeSnapshot(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		name   string

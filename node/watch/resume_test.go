@@ -275,6 +275,7 @@ func (w *world) run(steps int) {
 // A watch gets exactly the events of a store that never compacts, or a part of them and then "compacted". Below the
 // bound of the tombstones, it is told that only if it has missed a change, or after a compaction that is not automatic.
 func TestResumeAgainstModel(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	seen := make(map[string]int)
 	for i := range testsched.Size(t, 15, 40) {
@@ -304,6 +305,7 @@ func TestResumeAgainstModel(t *testing.T) {
 // One compaction may cover more changes than the state machine looks at in one step, which are 65,536. A deletion in
 // the first step must still be known afterwards.
 func TestResumeAfterALargeCompaction(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	w := &world{store: newStore(t), t: t}
 	w.setCluster(&kvv1.SetClusterCommand{Version: kvv1.Version4})

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/nodetest/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -54,6 +55,7 @@ func messages() (requests []*kvv1.StreamRequest, responses []*kvv1.StreamRespons
 
 // The codecs read what gRPC's own codec writes, and the other way around.
 func TestCodecsAgreeWithGRPC(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	theirs := encoding.GetCodecV2("proto")
 	all := []proto.Message{&kvv1.MembersResponse{ClusterName: "c"}} // without generated code of its own

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 )
 
 // at makes an operation that lasts from call to end.
@@ -160,6 +161,7 @@ func TestLongHistoriesWithDeletes(t *testing.T) {
 }
 
 func TestLongHistories(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for seed := range uint64(30) {
 		ops := simulated(seed, 3000)

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node/nodetest/testsched"
 )
 
 func TestHistoryForgetsKeysAndSaysSo(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	h := NewHistory(0)
 	put := func(key string, revision uint64) {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"kv/node/nodetest/testsched"
 )
 
 // register is a store with a few keys and one thing at a time, whose clients overlap.
@@ -244,6 +246,7 @@ func (s *register) run(seed uint64, steps int, b bug) (shown bool) {
 
 // A store without a bug is never accused, whatever its clients see.
 func TestRightHistories(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for seed := range uint64(500) {
 		s := newRegister(seed)
@@ -264,6 +267,7 @@ func TestRightHistories(t *testing.T) {
 
 // A bug is found unless all answers could be right, also if some of the history was pruned before.
 func TestBugsAreFound(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for b, want := range map[bug]int{stale: 40, lost: 60, repeated: 55, torn: 75} {
 		shown, found, missed := 0, 0, 0

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/shelltest/ptytest"
 )
 
@@ -64,6 +65,7 @@ func TestSignalIsPassedOn(t *testing.T) {
 }
 
 func TestContextEndsTheGroup(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for line, want := range map[string]int{"echo; exec sleep 3600": 143, "trap '' TERM; sleep 3600 & echo; wait": 137} {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -155,6 +157,7 @@ func TestSilenceEndsTheJob(t *testing.T) {
 
 // Each program leaves a child that would run for an hour. With a wait of an hour, the test hangs if the job lingers.
 func TestLeftovers(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const short, child = 50 * time.Millisecond, "sleep 3600 &"
 	const detached = "setsid sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"

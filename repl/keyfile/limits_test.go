@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"kv/internal/safefile"
+	"kv/node/nodetest/testsched"
 	"kv/repl/keyfile"
 )
 
@@ -23,6 +24,7 @@ func (e *endless) Read(b []byte) (int, error) {
 }
 
 func TestEndlessRecord(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, c := range []struct {
 		format          keyfile.Format
@@ -48,6 +50,7 @@ func TestEndlessRecord(t *testing.T) {
 
 // The limits are those of one record, and the escapes of a large value do not count against it.
 func TestLongRecordsAreRead(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for format, file := range map[keyfile.Format]string{
 		keyfile.JSON:       `{"a":"` + strings.Repeat(`\u0000`, 6<<20) + `"}`,

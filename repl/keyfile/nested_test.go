@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/keyfile"
 )
 
@@ -56,6 +57,7 @@ func TestNested(t *testing.T) {
 }
 
 func TestNestedRoundTrip(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	long := map[string]string{strings.Repeat("a/", 300): "[]", strings.Repeat("b", 4094) + "/c/d": "{}", strings.Repeat("e", 4096): "[]"}
 	for i := range 12 {

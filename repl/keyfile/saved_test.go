@@ -8,6 +8,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/keyfile"
 )
 
@@ -64,6 +65,7 @@ func TestSavedFiles(t *testing.T) {
 }
 
 func TestDamagedFiles(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	wide := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
 	for name, parts := range samples {

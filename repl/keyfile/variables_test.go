@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/keyfile"
 )
 
@@ -83,6 +84,7 @@ func randomVariables() map[string]string {
 
 // A shell that sources an exported file gets the same bytes, and runs nothing.
 func TestValuesInShells(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for shell := range shells {
 		t.Run(shell, func(t *testing.T) {
@@ -94,6 +96,7 @@ func TestValuesInShells(t *testing.T) {
 
 // Each variable that a shell has of its own is refused, or keeps its value.
 func TestNamesInShells(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for shell, listNames := range map[string]string{"bash": "compgen -v", "zsh": "print -rl -- ${(k)parameters}"} {
 		t.Run(shell, func(t *testing.T) {
@@ -112,6 +115,7 @@ func TestNamesInShells(t *testing.T) {
 }
 
 func TestValuesInNode(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	var major, minor int
 	version := program(t, "node", "--version")

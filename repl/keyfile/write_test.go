@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"kv/client/backup"
+	"kv/node/nodetest/testsched"
 	"kv/repl/keyfile"
 )
 
@@ -100,6 +101,7 @@ func randomText(random *rand.Rand) string {
 }
 
 func TestRoundTrip(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const seed, rounds = 1, 300
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -1,3 +1,5 @@
+//go:build slow
+
 package kvtest_test
 
 import (
@@ -18,7 +20,6 @@ import (
 	"kv/client/concurrency"
 	"kv/client/mirror"
 	"kv/internal/test/must"
-	"kv/node/nodetest/testsched"
 	"kv/repl/kvtest"
 )
 
@@ -138,7 +139,6 @@ func (b *bank) checkShown(t *testing.T, cluster *kvtest.Cluster) uint64 {
 }
 
 func TestServiceSurvives(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	cluster := kvtest.Start(t)
 	for i := range accounts {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package lessons
 
 import (
@@ -107,7 +109,6 @@ func TestArrangeIsADetour(t *testing.T) {
 // TestExamsEndTheSameWay: each lesson of the chapter on exams ends with the same leader and logs, however long the
 // reader waits between the steps. `make lies` runs it 20 times.
 func TestExamsEndTheSameWay(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	for name, want := range map[string]string{
 		"who-wins":     "n2 " + strings.Repeat("[1 1 1 4 4 5 5 6 6 9 9]", 7),

@@ -1,3 +1,5 @@
+//go:build slow
+
 package lessons
 
 import (
@@ -136,7 +138,6 @@ func (s *student) isDone(name string) bool {
 // TestChallenges: near misses are not accepted, a solution that is only shown does not count, and two ways to the goal
 // are accepted.
 func TestChallenges(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	every := testsched.Size(t, 2, 1) // `make long` plays all near misses
 	for _, ch := range chapters {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package lessons
 
 import (
@@ -249,7 +251,6 @@ func TestPerson(t *testing.T) {
 // TestSlowReader takes the lessons whose messages are delivered by hand in one playground, and waits before each
 // command for longer than any election timeout.
 func TestSlowReader(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newStudent(t)
@@ -385,7 +386,6 @@ func TestTasks(t *testing.T) {
 // TestShortForms: a step accepts the short forms of its commands, also where `check` has to find a stale read, and
 // says what it waits for after a stale read in place of a normal one.
 func TestShortForms(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	s := newPerson(t) // times tie in virtual time, so a stale read could pass
 	for _, short := range []string{"get seats @n3", "get seats -all"} {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package lessons
 
 import (
@@ -29,7 +31,6 @@ var (
 // TestRandomLies: whatever is typed while nodes lie, each command ends, and a lesson can be taken afterwards. The nodes
 // have small segments and take many snapshots, so that their disks lie about those, too.
 func TestRandomLies(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	for seed := range uint64(*liars) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -122,7 +123,6 @@ func (s *student) startsAll() {
 // TestSameEnd: the lessons that depend on an order of messages and crashes do the same damage each time, however long
 // the reader waits between the steps, and keep it until they are left. `make lies` runs it.
 func TestSameEnd(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	for name, want := range map[string]struct{ damage, answer string }{
 		"mid-write":  {"", `(?m)^Oslo$`},

@@ -1,3 +1,5 @@
+//go:build slow
+
 package lessons
 
 import (
@@ -64,7 +66,6 @@ func lessonFile(t *testing.T, name, text string) string {
 // TestDetours: the button does a step after any detour. It plays the lesson again only if the detour has done harm, and
 // then says so. A remark has told the person before.
 func TestDetours(t *testing.T) {
-	testsched.Slow(t)
 	for name, c := range map[string]struct {
 		start, detour string
 		step          int // at which the lesson stays
@@ -404,7 +405,6 @@ func TestSlips(t *testing.T) {
 
 // TestVanishInSlowMotion: the challenge is solved although the client sends its write again.
 func TestVanishInSlowMotion(t *testing.T) {
-	testsched.Slow(t)
 	asPerson(t, func(s *student) {
 		s.types("learn vanish; hold -pace 100ms; partition n1 n2")
 		written := make(chan int)

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 	"unicode/utf8"
+
+	"kv/node/nodetest/testsched"
 )
 
 // Over a slow connection, the bytes of one key arrive one by one.
@@ -39,6 +41,7 @@ func TestKeyInParts(t *testing.T) {
 }
 
 func TestInputThatIsLeftOut(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ sent, warning, text string }{
 		"control characters": {pasteBegin + "b\x1b[31m\x00c" + pasteDone, "Control characters were left out", "a bc"},

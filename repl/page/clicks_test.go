@@ -1,3 +1,5 @@
+//go:build slow
+
 package page_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/lessons"
 )
@@ -122,7 +123,6 @@ func openClicker(t *testing.T, seed int) clicker {
 // TestClicks clicks on random controls. No script may fail, no raw error may appear, and afterwards the controls must
 // lead on. A seed repeats the choices, but not the timing of the cluster.
 func TestClicks(t *testing.T) {
-	testsched.Slow(t)
 	sizes := []screen{{1280, 720, false}, {390, 664, false}}
 	if *clickSeeds == 0 {
 		c := openClicker(t, *firstSeed)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package page_test
 
 import (
@@ -181,7 +183,6 @@ func (w *slowWrite) play(before int, fault string) (seen []knowledge) {
 // TestPictureShowsOwnKnowledge: each node is killed or cut off at each step of a write. After that, and after
 // each further step, the entries and the headline agree with what the nodes hold.
 func TestPictureShowsOwnKnowledge(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	stepsBefore := testsched.Size(t, []int{1}, []int{0, 1, 2, 3, 4, 5, 6, 7})
 	var moments [][]knowledge

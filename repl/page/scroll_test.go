@@ -1,14 +1,13 @@
+//go:build slow
+
 package page_test
 
 import (
 	"fmt"
 	"testing"
-
-	"kv/node/nodetest/testsched"
 )
 
 func TestPageScrolls(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	w := openThree(t)
 	w.keepsScrollingOfThePerson(t)

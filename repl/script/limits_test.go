@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/nodetest/testsched"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -33,6 +34,7 @@ func playWithTxn(t *testing.T, r io.Reader) (code int, errs string) {
 }
 
 func TestLimits(t *testing.T) {
+	testsched.Slow(t)
 	megabytes := "set a xxxx\n" + strings.Repeat("set a $a$a\n", 21) // 8 MiB
 	var copies string
 	for _, name := range "bcdefghij" {

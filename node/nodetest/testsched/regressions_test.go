@@ -20,7 +20,7 @@ func TestRegressionsOfSafetyAlwaysRun(t *testing.T) {
 	runs := plainTests(t, project, "node", "cmd/kv")
 	for _, name := range names {
 		if !runs[name] {
-			t.Errorf("go test ./... does not run %s: the test is missing, or calls Slow or Long", name)
+			t.Errorf("go test ./... does not run %s: the test is missing, slow or long", name)
 		}
 	}
 }
@@ -46,16 +46,40 @@ func TestEachPromiseHasItsFileAndItsTest(t *testing.T) {
 		}
 		for _, name := range tests {
 			if !runs[name] {
-				t.Errorf("docs/architecture.md names %s, but that test is missing, or calls Slow or Long", name)
+				t.Errorf("docs/architecture.md names %s, but that test is missing, slow or long", name)
 			}
 		}
 	}
 }
 
-// plainTests returns the names of the tests below some folders that begin with neither Slow nor Long.
+func TestEachCommandOfTheReadmeHasItsTest(t *testing.T) {
+	project := os.DirFS("../../..")
+	page, err := os.ReadFile("README.md")
+	table := regexp.MustCompile(`\| command of the README \| test \|\n(?:\|.*\n)+`).Find(page)
+	if table == nil {
+		t.Fatalf("README.md has no table of commands: %v", err)
+	}
+	for row := range strings.Lines(string(table)) {
+		folders := regexp.MustCompile(`repl/[\w/]+`).FindAllString(row, -1)
+		if folders == nil {
+			folders = []string{"cmd/kv"}
+		}
+		for _, folder := range folders {
+			runs := plainTests(t, project, folder)
+			for _, name := range regexp.MustCompile(`\bTest\w+`).FindAllString(row, -1) {
+				if !runs[name] {
+					t.Errorf("go test ./... does not run %s of %s: the test is missing, slow or long", name, folder)
+				}
+			}
+		}
+	}
+}
+
+// plainTests returns the names of the tests below some folders that `go test` runs without a flag.
 func plainTests(t *testing.T, project fs.FS, folders ...string) map[string]bool {
 	t.Helper()
 	beginning := regexp.MustCompile(`\nfunc (Test\w+)\(.*(\s+testsched\.(Slow|Long)\()?`)
+	slowTag := regexp.MustCompile(`^//go:build slow\b`)
 	names := map[string]bool{}
 	for _, folder := range folders {
 		err := fs.WalkDir(project, folder, func(path string, _ fs.DirEntry, err error) error {
@@ -63,6 +87,9 @@ func plainTests(t *testing.T, project fs.FS, folders ...string) map[string]bool 
 				return err
 			}
 			source, err := fs.ReadFile(project, path)
+			if slowTag.Match(source) {
+				return err
+			}
 			for _, match := range beginning.FindAllStringSubmatch(string(source), -1) {
 				if match[2] == "" {
 					names[match[1]] = true

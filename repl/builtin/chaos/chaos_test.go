@@ -1,3 +1,5 @@
+//go:build slow
+
 package chaos_test
 
 import (
@@ -88,7 +90,6 @@ type drawing struct {
 // A follower that is cut off answers stale reads with old data. The check shows this, also in a browser,
 // and that only stale reads are wrong.
 func TestOldAnswersAreFound(t *testing.T) {
-	testsched.Slow(t)
 	s := transcript.Start(t, table, 3)
 	p := s.Env.Playground
 	names := p.Names()

@@ -1,4 +1,4 @@
-//go:build planted
+//go:build slow && planted
 
 package chaos_test
 

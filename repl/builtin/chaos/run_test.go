@@ -1,3 +1,5 @@
+//go:build slow
+
 package chaos
 
 import (
@@ -101,7 +103,6 @@ func TestSlowFault(t *testing.T) {
 
 // Each fault breaks something, and nothing of it is left after its end.
 func TestFaultsAreHealed(t *testing.T) {
-	testsched.Slow(t)
 	r := startRun(t)
 	broken := func() bool {
 		down := func(n playground.NodeInfo) bool { return n.State != playground.Running }

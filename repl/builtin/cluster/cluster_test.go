@@ -90,6 +90,7 @@ func TestJoinAndRemove(t *testing.T) {
 
 // The members are asked for their hashes while they apply further entries, at a low or a high rate.
 func TestDiffUnderLoad(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, pause := range []time.Duration{25 * time.Millisecond, 3 * time.Millisecond} {
 		testsched.Virtual(t, func(t *testing.T) {

@@ -107,6 +107,7 @@ func (c narrowConn) Read(b []byte) (int, error) {
 }
 
 func TestHealthWhenLargePacketsAreLost(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		var narrow atomic.Bool
@@ -129,6 +130,7 @@ func TestHealthWhenLargePacketsAreLost(t *testing.T) {
 }
 
 func TestHealthOfClocks(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := startSecured(t, 3, nil)

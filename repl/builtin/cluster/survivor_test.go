@@ -1,3 +1,5 @@
+//go:build slow
+
 package cluster_test
 
 import (
@@ -104,7 +106,6 @@ func (s *site) expectRefused(shell *script.Session) {
 }
 
 func TestStaleBackupAfterEachOrderOfStopsAndKills(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	ends := map[string]func(*site, int){"stop": (*site).shutDown, "kill": func(s *site, i int) { s.stop(i) }}
 	for order, n := range map[string]struct{ first, second, survivor int }{

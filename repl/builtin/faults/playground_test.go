@@ -69,6 +69,7 @@ func TestQuestions(t *testing.T) {
 
 // TestAddGivesUp: with a limit, `add` ends and says what has become of the node.
 func TestAddGivesUp(t *testing.T) {
+	testsched.Slow(t)
 	const notJoined = "has not joined within 3s, so kv has deleted it"
 	large := "put a " + strings.Repeat("x", 100_000)
 	for _, c := range []struct{ before, line, want, state string }{
@@ -101,6 +102,7 @@ func TestAddGivesUp(t *testing.T) {
 
 // TestTransferInSlowMotion: the answer is the new leader, and that was asked for nothing.
 func TestTransferInSlowMotion(t *testing.T) {
+	testsched.Slow(t)
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, append(command.Table{{Commands: trace.Commands}}, table...), 3)
 		var out strings.Builder

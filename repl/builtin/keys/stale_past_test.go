@@ -1,3 +1,5 @@
+//go:build slow
+
 package keys_test
 
 import (

@@ -98,6 +98,7 @@ func TestFailover(t *testing.T) {
 
 // TestTrueSentences breaks three nodes, of which n1 leads, and reads what the commands say about that.
 func TestTrueSentences(t *testing.T) {
+	testsched.Slow(t)
 	all := append(slices.Clone(table), command.Group{Title: "Playground", Commands: faults.Commands})
 	for name, lines := range map[string][]string{
 		"the leader waits for its own disk": {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kv/internal/test/must"
+	"kv/node/nodetest/testsched"
 )
 
 // actAsTests in the environment makes this binary act as tests that leave a process behind.
@@ -36,6 +37,7 @@ func leaveProcessAndPanic() {
 }
 
 func TestNoProcessIsLeft(t *testing.T) {
+	testsched.Slow(t)
 	for _, c := range []struct {
 		name, want string
 		end        func(tests *os.Process, input io.Closer) error

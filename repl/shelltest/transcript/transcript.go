@@ -6,7 +6,7 @@
 //	> get color -o json
 //	{"key":"color","value":"red","revision":2,"version":1}
 //
-// `go test ./repl/... -rewrite` accepts what the commands print now.
+// `go test -tags slow ./repl/builtin/keys -rewrite` accepts what the commands of that package print now.
 package transcript
 
 import (

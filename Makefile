@@ -48,7 +48,7 @@ SLOW_CALL = ^.testsched\.Slow
 SLOW_TAG = ^..go:build slow
 tagged_tests = $(shell grep -ohE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(call files_with,$(SLOW_TAG)) | cut -c 6- | paste -sd '|' -)
 slow: ## run the tests that go test leaves out: those that call testsched.Slow, and those in files with the tag slow
-	@$(TEST) $(FLAGS) -run '^($(call tests_with,$(SLOW_CALL))|$(tagged_tests))$$' $(call packages_with,$(SLOW_CALL)|$(SLOW_TAG))
+	@$(TEST) -run '^($(call tests_with,$(SLOW_CALL))|$(tagged_tests))$$' $(call packages_with,$(SLOW_CALL)|$(SLOW_TAG))
 
 LONG_CALL = ^.testsched\.Long|testsched\.Size
 LONG_RUN = $(call run_tests_with,$(LONG_CALL))
@@ -72,10 +72,11 @@ race: ## run the tests with the race detector
 	$(TEST) $(RACE_FLAGS) -parallel 4 ./cmd/kv
 	$(TEST) $(RACE_FLAGS) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
-RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/storage ./node/fsm ./node/server \
+RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/storage ./node/server \
 	./node/watch ./node/lease ./client ./client/internal/route ./internal/mux ./internal/requestid
 # The tests of stored and damaged directories would take half of the time, so they are left to `make race`.
-race-core: RACE_SKIPS := $(RACE_SKIPS)|Release(Opens|Keeps|Accepts|FullBackup|Is).*|MistreatedDirectory
+# So are those of node/fsm, whose code runs in the tests of whole nodes.
+race-core: RACE_SKIPS := $(RACE_SKIPS)|Release.*|Recovery|MistreatedDirectory
 race-core: ## the same without the slow tests, for whole nodes and the packages through which each request goes
 	$(GO) test $(RACE_FLAGS) $(RACE_CORE)
 

@@ -75,7 +75,7 @@ race: ## run the tests with the race detector
 RACE_CORE = ./node ./node/consensus ./node/replication ./node/transport ./node/storage ./node/server \
 	./node/watch ./node/lease ./client ./client/internal/route ./internal/mux ./internal/requestid
 # The tests of stored and damaged directories would take half of the time, so they are left to `make race`.
-# So are those of node/fsm, whose code runs in the tests of whole nodes.
+# The tests of node/fsm are left out, too. The tests of whole nodes run its code.
 race-core: RACE_SKIPS := $(RACE_SKIPS)|Release.*|Recovery|MistreatedDirectory
 race-core: ## the same without the slow tests, for whole nodes and the packages through which each request goes
 	$(GO) test $(RACE_FLAGS) $(RACE_CORE)
